@@ -118,14 +118,14 @@ def _seen(masks: Mapping[Scope, Bools], setting: Setting, rng: np.random.Generat
     fails = 1 - (1 - BACKGROUND) * (1 - setting.share) ** depth
     cells, failed, missing = [], [], setting.samples
     while missing:
-        asked = rng.integers(CELLS, size=CHUNK)
-        bad = rng.random(CHUNK) < fails[asked]
-        within = np.cumsum(bad & (depth[asked] > 0))
+        probed = rng.integers(CELLS, size=CHUNK)
+        bad = rng.random(CHUNK) < fails[probed]
+        within = np.cumsum(bad & (depth[probed] > 0))
         end = int(np.searchsorted(within, missing)) + 1
-        cells.append(asked[:end])
+        cells.append(probed[:end])
         failed.append(bad[:end])
         missing -= int(within[min(end, CHUNK) - 1])
-    asked, bad = np.concatenate(cells), np.concatenate(failed)
-    failures = np.bincount(asked[bad], minlength=CELLS)
+    probed, bad = np.concatenate(cells), np.concatenate(failed)
+    failures = np.bincount(probed[bad], minlength=CELLS)
     own = [int(failures[mask & (depth == 1)].sum()) for mask in masks.values()]
-    return Case(frozenset(masks), np.bincount(asked, minlength=CELLS), failures), own
+    return Case(frozenset(masks), np.bincount(probed, minlength=CELLS), failures), own

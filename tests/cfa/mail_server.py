@@ -19,7 +19,7 @@ from cryptography.x509.oid import NameOID
 
 
 class Mailbox:
-    """aiosmtpd's handler: the mails that were taken, and how each came."""
+    """An aiosmtpd handler that keeps the accepted mails, and how each arrived."""
 
     def __init__(self, refuses: str | None = None, refuses_for: dict[str, str] | None = None) -> None:
         """``refuses``: what it says to every mail; ``refuses_for``: to some recipients."""

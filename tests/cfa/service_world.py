@@ -57,7 +57,10 @@ def failure(at: float, s: Series) -> Observation:
 def feed(
     seconds: int, fails: Fails, services: Mapping[str, tuple[str, ...]] = SHOPS, *, zoned: bool = True
 ) -> Iterator[FeedEntry]:
-    """Every host asks every check once a second, at one address after the other; ``zoned``: it is known which zone an address is in."""
+    """Return a feed in which every host probes every check once a second, at each address in turn.
+
+    With ``zoned``, the addresses' zones are known.
+    """
     cursor = 0
     for second in range(seconds):
         late: list[tuple[float, str, tuple[Reading, ...]]] = []

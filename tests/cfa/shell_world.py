@@ -49,7 +49,7 @@ def updated(before: Incident, at: float = EPOCH, reason: str = "update") -> Inci
 
 
 def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = True) -> FeedEntry:
-    """One entry; the scripted judgement reads its host: ``trigger NAME``, ``update NAME``, ``resolve NAME``, ``ticket NAME``."""
+    """Return an entry whose host is a command: ``trigger``, ``update``, ``resolve`` or ``ticket``, and a name."""
     series = Series(
         vantage=Vantage.CANARY,
         host="az1-canary-1",
@@ -70,8 +70,8 @@ def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = Tru
     )
 
 
-class ScriptedJudgement(Evaluator):
-    """Does what the entries say; as deterministic as the real one."""
+class ScriptedEvaluator(Evaluator):
+    """An evaluator that follows the commands in its entries, as deterministically as the real one."""
 
     def __init__(self, config: CfaConfig) -> None:
         super().__init__(config)
@@ -105,7 +105,7 @@ class ScriptedJudgement(Evaluator):
         return []
 
     def incidents(self) -> list[Incident]:
-        """All that it knows."""
+        """Return all incidents."""
         return list(self.known.values())
 
     def status(self, at: float, limit: int | None = None) -> dict[str, object]:
@@ -153,7 +153,7 @@ class ScriptedJudgement(Evaluator):
 
     @classmethod
     def restore(cls, config: CfaConfig, data: bytes) -> Self:
-        """The opposite."""
+        """Restore the incidents from a snapshot."""
         self = cls(config)
         try:
             self.known = msgspec.msgpack.decode(data, type=dict[str, Incident])

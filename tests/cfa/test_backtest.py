@@ -29,14 +29,14 @@ def feed() -> list[FeedEntry]:
 
 @pytest.fixture(scope="module")
 def recorded(feed: list[FeedEntry]) -> list[Incident]:
-    """What the judgement made of it at that time."""
-    judge = Evaluator(CfaConfig())
+    """The incidents that the evaluator recorded at the time."""
+    evaluator = Evaluator(CfaConfig())
     for entry in feed:
-        judge.step(entry)
-    return judge.incidents()
+        evaluator.step(entry)
+    return evaluator.incidents()
 
 
-def tried(feed: Iterable[FeedEntry], recorded: list[Incident], **changes: object) -> BacktestResult:
+def run_backtest(feed: Iterable[FeedEntry], recorded: list[Incident], **changes: object) -> BacktestResult:
     config = CfaConfig(**changes)  # type: ignore[arg-type]
     trial = Backtest("new", config, since=START, until=START + SECONDS)
     for entry in feed:
@@ -54,10 +54,10 @@ def today(feed: list[FeedEntry]) -> Backtest:
 
 
 @pytest.mark.slow
-def test_the_policy_of_that_time_sends_the_pages_of_that_time(
+def test_the_original_policy_reproduces_the_recorded_pages(
     feed: list[FeedEntry], recorded: list[Incident], today: Backtest
 ) -> None:
-    """The same entries and the same configuration give the recorded page with its recorded delay; nothing missed, nothing false."""
+    """The delay is the same, and no page is missed or false."""
     found = today.result(recorded)
     paged = [one for one in recorded if one.paged_at is not None]
     assert paged
@@ -69,16 +69,16 @@ def test_the_policy_of_that_time_sends_the_pages_of_that_time(
 
 
 @pytest.mark.slow
-def test_a_laxer_policy_misses_what_was_recorded(feed: list[FeedEntry], recorded: list[Incident]) -> None:
-    """Who wants no false page in all time is told of nothing in 20 seconds: the recorded page is missed, and there is none that is false."""
-    found = tried(feed, recorded, false_pages_per_year=1e-250)
+def test_a_laxer_policy_misses_a_recorded_page(feed: list[FeedEntry], recorded: list[Incident]) -> None:
+    """A policy that allows almost no false pages cannot detect an outage of 20 seconds."""
+    found = run_backtest(feed, recorded, false_pages_per_year=1e-250)
     assert found.pages == ()
     assert [one.verdict for one in found.incidents if one.recorded_delay_seconds is not None] == ["missed"]
 
 
 @pytest.mark.slow
-def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Backtest) -> None:
-    """Where nothing was recorded, every page is a false one; an incident that was no page and gets none is not missed."""
+def test_a_page_without_a_recorded_incident_is_false(recorded: list[Incident], today: Backtest) -> None:
+    """A recorded incident that never paged is not counted as missed."""
     found = today.result([])
     assert len(found.false_pages) == len(found.pages) > 0
     ticket = replace(recorded[0], paged_at=None, severity="ticket", first_failure_at=START - 9, closed_at=START + 1)
@@ -86,7 +86,7 @@ def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Backt
 
 
 @pytest.mark.slow
-def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorded: list[Incident]) -> None:
+def test_entries_before_the_span_only_warm_up_the_evaluator(feed: list[FeedEntry], recorded: list[Incident]) -> None:
     """Pages before --from and incidents outside of the span are not counted."""
     trial = Backtest("new", CfaConfig(), since=START + 110, until=START + SECONDS)
     for entry in feed:
@@ -97,16 +97,16 @@ def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorde
 
 
 @pytest.mark.slow
-def test_silence_is_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed: list[FeedEntry]) -> None:
-    """Two minutes without an entry are told to the judgement second by second until it must know, and not for ever."""
+def test_gaps_are_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed: list[FeedEntry]) -> None:
+    """During two minutes without entries the evaluator ticks each second, but only until it must have noticed."""
     ticks: list[float] = []
 
-    class Judge(Evaluator):
+    class CountingEvaluator(Evaluator):
         def tick(self, at: float) -> list:  # type: ignore[type-arg]
             ticks.append(at)
             return super().tick(at)
 
-    monkeypatch.setattr("cfa.backtest.Evaluator", Judge)
+    monkeypatch.setattr("cfa.backtest.Evaluator", CountingEvaluator)
     trial = Backtest("new", CfaConfig(), since=START, until=START + SECONDS)
     trial.ingest(feed[0])
     trial.ingest(replace(feed[1], received_at=feed[0].received_at + 120))
@@ -137,10 +137,9 @@ def in_intervals(feed: list[FeedEntry]) -> tuple[list[IntervalRow], list[Failure
 
 
 @pytest.mark.slow
-def test_what_is_rebuilt_adds_up_and_pages_with_the_recorded_delay(
+def test_entries_rebuilt_from_intervals_add_up_and_page_with_the_recorded_delay(
     feed: list[FeedEntry], recorded: list[Incident]
 ) -> None:
-    """Out of five-minute intervals and whole failures come the same sums, in order of time, and the same page within seconds."""
     rows, failures = in_intervals(feed)
     starts = sorted({row.start for row in rows})
     numbered = EntrySequencer()
@@ -167,7 +166,7 @@ def test_what_is_rebuilt_adds_up_and_pages_with_the_recorded_delay(
         return found
 
     assert sums(again) == sums(feed)
-    found = tried(again, recorded)
+    found = run_backtest(again, recorded)
     assert found.missed == ()
     assert found.false_pages == ()
     paged = [one for one in found.incidents if one.delay_seconds is not None]

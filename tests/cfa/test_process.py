@@ -14,7 +14,7 @@ from cfa.config import Destination
 from cfa.incidents.notification import UNANSWERED_SECONDS
 from fivenines_core.wire.observation import Vantage
 from tests.cfa.process_support import config_for, get
-from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
+from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedEvaluator, entry, eventually, running, serving
 
 
 async def test_a_page_travels_from_the_feed_to_log_webhook_and_api(tmp_path: Path) -> None:
@@ -23,7 +23,7 @@ async def test_a_page_travels_from_the_feed_to_log_webhook_and_api(tmp_path: Pat
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", url=f"{hook_url}/hook"))
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
             await ready.wait()
             assert (await get(config, "/ready"))[0] == 503
             collector.append(entry(1), entry(2, "trigger", "one"), entry(3, "ticket", "two"))
@@ -51,7 +51,7 @@ async def test_a_page_travels_from_the_feed_to_log_webhook_and_api(tmp_path: Pat
 
 
 async def test_tables_are_shown_without_a_feed_of_columns(tmp_path: Path) -> None:
-    """What servers count is enough; the table burned nothing, and is listed all the same."""
+    """The servers' counts suffice, and a table that burned no budget is listed too."""
     collector = FakeCollector()
     async with serving(collector.application()) as feed_url:
         config, ready = config_for(tmp_path, feed_url), asyncio.Event()
@@ -72,8 +72,8 @@ async def test_tables_are_shown_without_a_feed_of_columns(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("hole", ["silent", "refused"])
-async def test_a_black_hole_delays_nothing_else(tmp_path: Path, hole: str) -> None:
-    """Beside a webhook that never answers, twenty pages reach the other one, and the log, as soon as without it."""
+async def test_a_hanging_webhook_delays_no_other_destination(tmp_path: Path, hole: str) -> None:
+    """Twenty pages reach the other webhook and the log as soon as without it."""
     collector, good, never = FakeCollector(), Receiver(), Receiver(hang=True)
     async with (
         serving(collector.application()) as feed_url,
@@ -87,7 +87,7 @@ async def test_a_black_hole_delays_nothing_else(tmp_path: Path, hole: str) -> No
             settings = config_for(tmp_path / str(number), feed_url, Destination(kind="webhook", url=good_url), *places)
             collector.entries.clear()
             ready = asyncio.Event()
-            async with running(server.run(settings, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+            async with running(server.run(settings, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
                 await ready.wait()
                 collector.append(entry(1))
                 began = time.monotonic()
@@ -102,12 +102,12 @@ async def test_a_black_hole_delays_nothing_else(tmp_path: Path, hole: str) -> No
     assert seconds[1] < seconds[0] + UNANSWERED_SECONDS - 1, seconds
 
 
-async def test_bad_requests_are_refused_politely(tmp_path: Path) -> None:
+async def test_bad_requests_get_a_4xx_with_a_reason(tmp_path: Path) -> None:
     """Unknown paths, incidents, states and numbers get a 4xx with a reason in JSON, and are counted."""
     async with serving(FakeCollector().application()) as feed_url:
         config = config_for(tmp_path, feed_url)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
             await ready.wait()
             answers = [
                 await get(config, path)
@@ -127,11 +127,11 @@ async def test_bad_requests_are_refused_politely(tmp_path: Path) -> None:
 
 
 async def test_a_port_in_use_is_an_error_at_once(tmp_path: Path) -> None:
-    """A second judgement on the same port fails instead of running unseen."""
+    """A second engine on the same port fails instead of running unnoticed."""
     async with serving(FakeCollector().application()) as feed_url:
         config = config_for(tmp_path, feed_url)
         with socket.socket() as taken:
             taken.bind((config.host, config.port))
             taken.listen()
             with pytest.raises(OSError, match="address already in use"):
-                await server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement))
+                await server.run(config, None, server.Ports(evaluator_class=ScriptedEvaluator))

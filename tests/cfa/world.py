@@ -20,7 +20,7 @@ DEADLINE = 2.0
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One question on its way."""
+    """One request in flight."""
 
     at: float
     host: str
@@ -39,7 +39,7 @@ class Attempt:
 
 
 class Answer(NamedTuple):
-    """How an attempt fails: what the witness sees, and how far it came."""
+    """How an attempt fails: what the canary sees, and how far the request got."""
 
     outcome: Outcome
     reason: str
@@ -287,7 +287,7 @@ def path_errors(world: World, start: float, seconds: float, zone: str, endpoint:
 
 
 def leader_stuck(world: World, start: float, seconds: float, node: str) -> None:
-    """What one leader must answer runs into the deadline: the answer is known two seconds after it was asked."""
+    """Requests that need one leader time out after two seconds."""
     world.during(start, seconds, lambda _, a: TIMEOUT if a.is_led and a.node == node else None)
 
 
@@ -304,7 +304,7 @@ def partition_unanswered(world: World, start: float, seconds: float, partition: 
 
 
 def host_sick(world: World, start: float, seconds: float, host: str, knows: str = "no") -> None:
-    """Everything that a canary host asks fails; after two seconds it may notice itself."""
+    """Every probe of one canary host fails, which it may notice after two seconds."""
     world.during(start, seconds, lambda _, a: TIMEOUT._replace(seconds=0.5) if a.host == host else None)
     if knows == "yes":
         world.recusals.append((start + 2, start + seconds + 5, host))
@@ -330,7 +330,7 @@ def wrong_answers(world: World, start: float, seconds: float, partition: str) ->
 
 
 def only_servers_see(world: World, start: float, seconds: float, router: str) -> None:
-    """A router fails requests for a table that no canary asks for."""
+    """A router fails requests for a table that no canary probes."""
     world.masked.append((start, start + seconds, router))
 
 
@@ -340,12 +340,12 @@ def collector_down(world: World, start: float, seconds: float) -> None:
 
 
 def canaries_down(world: World, start: float, seconds: float) -> None:
-    """No canary asks anything."""
+    """No canary sends any probe."""
     world.silent += [(start, start + seconds, zone) for zone in ZONES]
 
 
 def canaries_recused(world: World, start: float, seconds: float) -> None:
-    """Every canary host finds itself sick, and says so."""
+    """Every canary host fails its self-check, and reports that."""
     hosts = [f"{zone}-canary-{k}" for zone in ZONES for k in (1, 2)]
     world.recusals += [(start + i / 10, start + seconds + i / 10, host) for i, host in enumerate(hosts)]
 

@@ -28,7 +28,7 @@ from fivenines.commands.display.views import incident_table, incident_text
 from fivenines.commands.on_call.status import render_screen
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
-from tests.cfa.incidents.empty_feed import Quiet
+from tests.cfa.incidents.empty_feed import EmptyFeed
 from tests.ports import free_port
 
 
@@ -80,7 +80,7 @@ async def readers_of(evaluator: Evaluator, folder: Path, stored: Iterable[Incide
     config = evaluator.config.model_copy(update={"data_dir": folder})
     with StateStore(folder / "state.db") as store:
         store.apply(Commit(incidents=tuple((incident.opened_at, incident) for incident in stored)), evaluator.at)
-        engine = Engine(config, store, Quiet(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
+        engine = Engine(config, store, EmptyFeed(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
         metrics = CfaMetrics(engine, Outbox(store, ()))
         api = Api(engine, store, metrics, CollectorRegistry(), internal_status=lambda: {"delivery": {}, "tasks": []})
         async with TestServer(api.application()) as server:

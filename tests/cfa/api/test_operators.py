@@ -19,8 +19,8 @@ Ask = Any
 
 
 @contextlib.asynccontextmanager
-async def judging(tmp_path: Path, token: str | None = None) -> AsyncIterator[Ask]:
-    """A judgement with the real core; ``ask(method, path, json, headers)`` gives status and body."""
+async def running_api(tmp_path: Path, token: str | None = None) -> AsyncIterator[Ask]:
+    """Run an alarm engine with the real evaluator. ``ask(method, path, json, headers)`` returns status and body."""
     collector = FakeCollector()
     changes: dict[str, Any] = {}
     if token is not None:
@@ -43,9 +43,9 @@ async def judging(tmp_path: Path, token: str | None = None) -> AsyncIterator[Ask
 SILENCE = {"by": "ann", "scope": {"zone": "az1"}, "for_seconds": 600, "comment": "works"}
 
 
-async def test_a_silence_is_made_seen_and_ended(tmp_path: Path) -> None:
-    """It is listed at once, stands in the status, ends when asked, and the journal says who did what."""
-    async with judging(tmp_path) as ask:
+async def test_a_silence_is_created_listed_and_expired(tmp_path: Path) -> None:
+    """The status shows it at once, and the journal records who did what."""
+    async with running_api(tmp_path) as ask:
         status, made = await ask("POST", "/v1/silences", SILENCE)
         assert status == 201
         listed = (await ask("GET", "/v1/silences"))[1]["silences"]
@@ -60,9 +60,9 @@ async def test_a_silence_is_made_seen_and_ended(tmp_path: Path) -> None:
         assert [(one["kind"], one["by"]) for one in actions] == [("expire", "bob"), ("mute", "ann")]
 
 
-async def test_what_is_sent_twice_is_made_once(tmp_path: Path) -> None:
-    """A client that lost the answer sends the same id again."""
-    async with judging(tmp_path) as ask:
+async def test_an_action_that_is_sent_twice_is_applied_once(tmp_path: Path) -> None:
+    """A client that lost the response sends the same id again."""
+    async with running_api(tmp_path) as ask:
         first = await ask("POST", "/v1/maintenance", {**SILENCE, "id": "m-mine"})
         second = await ask("POST", "/v1/maintenance", {**SILENCE, "id": "m-mine"})
         assert (first[0], second[0]) == (201, 200)
@@ -84,17 +84,18 @@ async def test_what_is_sent_twice_is_made_once(tmp_path: Path) -> None:
         (("DELETE", "/v1/silences/s-none?by=ann"), None, (404, "unknown_silence")),
     ],
 )
-async def test_refusals(tmp_path: Path, request_: tuple[str, str], body: Any, refused: tuple[int, str]) -> None:
-    """Each has its status, a word for programs and a sentence for people."""
-    async with judging(tmp_path) as ask:
+async def test_rejected_actions_have_a_status_an_error_code_and_a_message(
+    tmp_path: Path, request_: tuple[str, str], body: Any, refused: tuple[int, str]
+) -> None:
+    async with running_api(tmp_path) as ask:
         answer = await ask(*request_, body)
         assert (answer[0], answer[1]["error"]) == refused
         assert answer[1]["detail"]
 
 
-async def test_only_whoever_has_the_token_may_act(tmp_path: Path) -> None:
-    """Everybody on the network may read; a wrong token, none, or the token of yesterday may not act."""
-    async with judging(tmp_path, token="sesame") as ask:
+async def test_actions_need_the_current_token(tmp_path: Path) -> None:
+    """Anyone on the network may read. A wrong, missing or replaced token may not act."""
+    async with running_api(tmp_path, token="sesame") as ask:
         assert (await ask("GET", "/v1/silences"))[0] == 200
         for headers in ({}, {"Authorization": "Bearer other"}, {"Authorization": "sesame"}):
             assert (await ask("POST", "/v1/silences", SILENCE, headers=headers))[0] == 401
@@ -108,14 +109,14 @@ async def test_only_whoever_has_the_token_may_act(tmp_path: Path) -> None:
 
 async def test_a_web_page_cannot_act_through_the_operators_browser(tmp_path: Path) -> None:
     """Without a token, requests that a browser makes for a page are refused, and so is what a form can send."""
-    async with judging(tmp_path) as ask:
+    async with running_api(tmp_path) as ask:
         assert (await ask("POST", "/v1/silences", SILENCE, headers={"Origin": "http://evil.example"}))[0] == 403
         assert (await ask("POST", "/v1/silences", data=b"{}", headers={"Content-Type": "text/plain"}))[0] == 415
 
 
-async def test_there_is_a_limit_on_actions(tmp_path: Path) -> None:
-    """A loop that went wild is refused, with 429."""
-    async with judging(tmp_path) as ask:
+async def test_actions_are_rate_limited(tmp_path: Path) -> None:
+    """A runaway loop gets 429."""
+    async with running_api(tmp_path) as ask:
         bad = [await ask("DELETE", "/v1/silences/s-none?by=x") for _ in range(MAX_ACTIONS_PER_MINUTE + 1)]
         assert {status for status, _ in bad[:-1]} == {404}
         assert bad[-1][0] == 429
@@ -124,6 +125,5 @@ async def test_there_is_a_limit_on_actions(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("remote", "is_local"), [("127.0.0.1", True), ("::1", True), ("10.0.0.1", False), (None, False), ("odd", False)]
 )
-def test_without_a_token_only_this_machine_may_act(remote: str | None, is_local: bool) -> None:
-    """Loopback addresses, nothing else."""
+def test_without_a_token_only_loopback_addresses_may_act(remote: str | None, is_local: bool) -> None:
     assert is_loopback(remote) is is_local

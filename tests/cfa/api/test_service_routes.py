@@ -92,7 +92,7 @@ async def test_an_exclusion_changes_a_step_that_was_read_before(
         await eventually(is_clean, 60)
 
 
-async def test_a_new_engine_lists_what_is_configured_and_says_that_it_is_blind(tmp_path: Path) -> None:
+async def test_a_new_engine_lists_the_configured_services_and_reports_missing_data(tmp_path: Path) -> None:
     down = f"http://127.0.0.1:{free_port()}"
     async with engine(config_for(tmp_path, down, services={"shop": 2, "shelf": 2, "mail": 2})) as config:
         found = (await get(config, "/v1/services?q=SH&offset=1&state="))[1]

@@ -13,9 +13,9 @@ if __name__ == "__main__":
         asyncio.run(collector.run(CollectorConfig(port=int(port), data_dir=Path(data_dir))))
     else:
         from cfa import process as server
-        from cfa.bulk import runner as lane
+        from cfa.bulk import runner
         from cfa.config import CfaConfig
 
-        lane.CHECKPOINT_SECONDS, lane.MAX_CHECKPOINT_TIME_FRACTION = 0.0, 1e9
+        runner.CHECKPOINT_SECONDS, runner.MAX_CHECKPOINT_TIME_FRACTION = 0.0, 1e9
         config = CfaConfig(port=int(port), data_dir=Path(data_dir), collector=more[0], counters_feed=more[0])
         asyncio.run(server.run(config))

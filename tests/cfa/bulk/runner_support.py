@@ -18,26 +18,26 @@ from cfa.feeds.port import FeedGap
 from cfa.state.database import StateStore
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Frame, Increments
-from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
 
 TABLES = 60
 ROUTES = Routes.everywhere(("log", "webhook"))
 
 
-class Died(BaseException):
-    """Stands for kill -9: nobody catches it."""
+class Crashed(BaseException):
+    """Simulates kill -9, so nothing may catch it."""
 
 
 class Collector:
-    """Keeps all entries; a reader gets a few at a time, then nothing for ever."""
+    """Serves its entries a few at a time, and then blocks forever."""
 
-    def __init__(self, entries: list[Entry], feeding: Feeding) -> None:
+    def __init__(self, entries: list[Entry], feeding: FeedBuilder) -> None:
         self.entries, self.feeding = entries, feeding
         self.ended = asyncio.Event()
         self.oldest = 1
 
     async def read(self, after: int, wait_seconds: float) -> list[Entry]:
-        """As the HTTP source."""
+        """Return the next entries, like the HTTP source."""
         if after < self.oldest - 1:
             raise FeedGap(self.oldest)
         found = [entry for entry in self.entries if entry[0].cursor > after][:3]
@@ -47,7 +47,7 @@ class Collector:
         return found
 
     async def series(self, first: int) -> Frame | None:
-        """Ten names at a time."""
+        """Return ten series names at a time."""
         return self.feeding.names(first, 10)
 
 
@@ -56,45 +56,46 @@ def committer_of(store: StateStore) -> Committer:
     return Committer(store, Planner(ROUTES, "local"), clock=lambda: BEGIN + 80.0)
 
 
-def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], Feeding]:
-    """A table fails for a minute, all of it recovers; two entries a tick. Customers count it, or those named.
+def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], FeedBuilder]:
+    """Return entries in which a table fails for a minute and recovers.
 
-    ``ahead``: for so many entries all clocks are an hour ahead.
+    There are two entries a tick, counted by customers unless another vantage is given. ``ahead``: the number of entries
+    for which all clocks are an hour ahead.
     """
-    feeding, dice, entries = Feeding(), np.random.default_rng(2), []
+    feeding, rng, entries = FeedBuilder(), np.random.default_rng(2), []
     for vantage in vantages or ("customer",):
         feeding.register([f"orders-{n}" for n in range(TABLES)], vantage)
     numbers = np.arange(2 * TABLES * max(1, len(vantages)), dtype=np.uint32)
     for n in range(34):
         at = BEGIN + 5 * n + 1.0 + 3600 * (n < ahead)
         fails = np.where((numbers // 2 % TABLES == 7) & (6 <= n < 18), 1.0, 0.0)
-        bad = dice.binomial(40, fails).astype(np.uint32)
+        bad = rng.binomial(40, fails).astype(np.uint32)
         entries.append(
             feeding.dense_entry(at, [Increments("success", numbers, 40 - bad), Increments("timeout", numbers, bad)])
         )
     return entries, feeding
 
 
-async def live(
+async def run_pipeline(
     folder: Path, collector: Collector, break_it: Callable[[CounterPipeline], None] = lambda _: None
 ) -> CounterPipeline:
-    """One life of the lane, to the end of the feed or to its death."""
+    """Run the bulk runner once, until the feed ends or it crashes."""
     with StateStore(folder / "cfa.sqlite") as store:
-        judged = ("local", Objective(0.9999, {}), 1.0, None)
-        lane = await CounterPipeline.open(folder / "tables", store, collector, judged, committer_of(store))
-        break_it(lane)
+        settings = ("local", Objective(0.9999, {}), 1.0, None)
+        pipeline = await CounterPipeline.open(folder / "tables", store, collector, settings, committer_of(store))
+        break_it(pipeline)
         collector.ended.clear()
-        running, ended = asyncio.ensure_future(lane.run()), asyncio.ensure_future(collector.ended.wait())
+        running, ended = asyncio.ensure_future(pipeline.run()), asyncio.ensure_future(collector.ended.wait())
         await asyncio.wait({running, ended}, return_when=asyncio.FIRST_COMPLETED)
         ended.cancel()
         running.cancel()
-        with contextlib.suppress(asyncio.CancelledError, Died):
+        with contextlib.suppress(asyncio.CancelledError, Crashed):
             await running
-        return lane
+        return pipeline
 
 
-def dying(left: int) -> Callable[[CounterPipeline], None]:
-    """Breaks a lane: it dies so many steps later, before or after a commit, a checkpoint or a tick."""
+def crash_after(left: int) -> Callable[[CounterPipeline], None]:
+    """Make a runner crash after so many steps, before or after a commit, a checkpoint or a tick."""
 
     def dies(work: Callable[..., Any]) -> Callable[..., Any]:
         def counted(*args: Any, **more: Any) -> Any:
@@ -109,20 +110,20 @@ def dying(left: int) -> Callable[[CounterPipeline], None]:
         nonlocal left
         left -= 1
         if left == 0:
-            raise Died
+            raise Crashed
 
-    def break_it(lane: CounterPipeline) -> None:
-        lane._checkpoints.write = dies(lane._checkpoints.write)  # type: ignore[method-assign]
-        lane._store.apply = dies(lane._store.apply)  # type: ignore[method-assign]
-        lane.counter_set.tick = dies(lane.counter_set.tick)  # type: ignore[method-assign]
+    def break_it(pipeline: CounterPipeline) -> None:
+        pipeline._checkpoints.write = dies(pipeline._checkpoints.write)  # type: ignore[method-assign]
+        pipeline._store.apply = dies(pipeline._store.apply)  # type: ignore[method-assign]
+        pipeline.counter_set.tick = dies(pipeline.counter_set.tick)  # type: ignore[method-assign]
 
     return break_it
 
 
-def outcome(folder: Path, lane: CounterPipeline) -> dict[str, Any]:
-    """What people were told, what is in the store, and what the tables show."""
+def outcome(folder: Path, pipeline: CounterPipeline) -> dict[str, Any]:
+    """Return the notifications, the stored incidents and the tables' figures."""
     with StateStore(folder / "cfa.sqlite") as store:
-        told = [(p["incident"], p["event"], p["n"], p["destination"]) for p in store.pages(0.0)]
+        sent = [(p["incident"], p["event"], p["n"], p["destination"]) for p in store.pages(0.0)]
         incidents = [one.to_json() for one in store.incidents()]
-    views = [table_view(lane.counter_set, subject) for subject in range(TABLES)]
-    return {"told": sorted(told), "incidents": incidents, "views": views, "cursor": lane.counter_set.cursor}
+    views = [table_view(pipeline.counter_set, subject) for subject in range(TABLES)]
+    return {"told": sorted(sent), "incidents": incidents, "views": views, "cursor": pipeline.counter_set.cursor}

@@ -10,7 +10,7 @@ from cfa.bulk.checkpoint import MANIFEST, CheckpointFolder
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import FeedHeader, Increments
-from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
 
 Entry = tuple[FeedHeader, tuple[Increments, ...]]
 PATTERN = r"^(\w)"
@@ -22,28 +22,28 @@ def without_waiting_for_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
-def feed(feeding: Feeding, tables: int, ticks: int) -> list[Entry]:
+def feed(feeding: FeedBuilder, tables: int, ticks: int) -> list[Entry]:
     """Counts of all tables, some of which fail, some late."""
-    dice, entries = np.random.default_rng(4), []
+    rng, entries = np.random.default_rng(4), []
     numbers = np.arange(2 * tables, dtype=np.uint32)
     for n in range(ticks):
         at = BEGIN + n * 10 + 3.0 + (4_000 if n > ticks // 2 else 0)
-        bad = dice.binomial(50, np.where(numbers < 6, 0.4, 1e-4)).astype(np.uint32)
+        bad = rng.binomial(50, np.where(numbers < 6, 0.4, 1e-4)).astype(np.uint32)
         increments = [Increments("success", numbers, 50 - bad), Increments("timeout", numbers, bad)]
         entries.append(feeding.dense_entry(at, increments, int(at) - (400 if n % 5 == 3 else 0)))
     return entries
 
 
 def run(fleet: CounterSet, entries: list[Entry]) -> None:
-    """Judges them."""
-    for told, increments in entries:
-        if fleet.is_tick_due(told.received_at):
-            fleet.tick(told.received_at)
-        fleet.ingest(told, increments)
+    """Evaluate the entries."""
+    for entry, increments in entries:
+        if fleet.is_tick_due(entry.received_at):
+            fleet.tick(entry.received_at)
+        fleet.ingest(entry, increments)
 
 
-def picture(fleet: CounterSet) -> list[object]:
-    """All that decides anything later on."""
+def decision_state(fleet: CounterSet) -> list[object]:
+    """Return all state that affects later decisions."""
     found: list[object] = [fleet.cursor, fleet.at, fleet.table_index.tables, fleet.table_index.row_of_series.tolist()]
     for block in (fleet.tables, fleet.rollups):
         rows = slice(0, block.rows)
@@ -55,13 +55,13 @@ def picture(fleet: CounterSet) -> list[object]:
 
 
 def fresh() -> CounterSet:
-    """A fleet that knows nothing."""
+    """Return an empty counter set."""
     return CounterSet(Objective(0.999, {"a1": 0.99}), 1.0, PATTERN)
 
 
 def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
-    """Kept after each tick, taken back, and fed from its cursor: windows, evidence and everything else are those of a fleet that never stopped."""
-    feeding = Feeding()
+    """The state is saved and restored after each tick, and compared with that of an uninterrupted run."""
+    feeding = FeedBuilder()
     feeding.register([f"{'ab'[n % 2]}{n}" for n in range(40)])
     entries = feed(feeding, 40, 24)
     whole = fresh()
@@ -69,21 +69,23 @@ def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
     run(whole, entries)
     checkpoints, fleet = CheckpointFolder(tmp_path), fresh()
     fleet.add_series(feeding.names(0))
-    for told, increments in entries:
-        if fleet.is_tick_due(told.received_at):
-            fleet.tick(told.received_at)
+    for entry, increments in entries:
+        if fleet.is_tick_due(entry.received_at):
+            fleet.tick(entry.received_at)
             checkpoints.write(fleet, {"open": [], "closed": []})
             after = fleet.cursor
             checkpoints, fleet = CheckpointFolder(tmp_path), fresh()
             assert checkpoints.read(fleet) == {"open": [], "closed": []}
             assert fleet.cursor == after
-        fleet.ingest(told, increments)
-    assert picture(fleet) == picture(whole)
+        fleet.ingest(entry, increments)
+    assert decision_state(fleet) == decision_state(whole)
 
 
-def test_a_checkpoint_that_was_cut_short_leaves_the_one_before(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whichever file of a checkpoint cannot be written any more: what is read then is the checkpoint before, whole."""
-    feeding = Feeding()
+def test_an_incomplete_checkpoint_leaves_the_previous_one_readable(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Whichever file cannot be written, the previous checkpoint is read in full."""
+    feeding = FeedBuilder()
     feeding.register([f"a{n}" for n in range(10)])
     entries = feed(feeding, 10, 12)
     fleet = fresh()
@@ -113,18 +115,18 @@ def test_a_checkpoint_that_was_cut_short_leaves_the_one_before(tmp_path: Path, m
         except OSError:
             kept = fresh()
             assert CheckpointFolder(tmp_path).read(kept) is not None
-            assert picture(kept) == picture(before)
+            assert decision_state(kept) == decision_state(before)
         else:
             break
     kept = fresh()
     assert CheckpointFolder(tmp_path).read(kept) is not None
-    assert picture(kept) == picture(fleet)
+    assert decision_state(kept) == decision_state(fleet)
     assert n > 10
 
 
-def test_damage_is_told(tmp_path: Path) -> None:
+def test_a_damaged_checkpoint_is_rejected(tmp_path: Path) -> None:
     """A flipped bit in any file is an error, never a count."""
-    feeding = Feeding()
+    feeding = FeedBuilder()
     feeding.register(["a1"])
     fleet = fresh()
     fleet.add_series(feeding.names(0))
@@ -139,9 +141,8 @@ def test_damage_is_told(tmp_path: Path) -> None:
         path.write_bytes(whole)
 
 
-def test_another_objective_begins_the_evidence_of_its_rows_anew(tmp_path: Path) -> None:
-    """After a restart with another objective for a table its evidence against the old one counts no more; that of others does."""
-    feeding = Feeding()
+def test_a_changed_objective_resets_the_evidence_of_its_table_only(tmp_path: Path) -> None:
+    feeding = FeedBuilder()
     feeding.register(["a0", "a1"])
     fleet = fresh()
     fleet.add_series(feeding.names(0))

@@ -61,8 +61,8 @@ def test_a_misspelt_annotation_is_a_warning(tmp_path: Path, key: str, remedy: st
         parse_objectives([("a.yaml", DEFAULT), ("b.yaml", misspelt)])
 
 
-def test_tables_and_the_default() -> None:
-    """A labelled SLO is a table's, another one the default; other kinds are passed over."""
+def test_a_labelled_slo_applies_to_its_table_and_another_sets_the_default() -> None:
+    """Documents of other kinds are skipped."""
     found = parse_objectives([("a.yaml", f"{SERVICE}---\n{SLO}"), ("b.yaml", DEFAULT)])
     assert found.tables == {"orders": 0.99999}
     assert found.default == pytest.approx(0.9995)
@@ -90,7 +90,7 @@ def test_tables_and_the_default() -> None:
         ("service: shop", "service: [", 10, "syntax"),
     ],
 )
-def test_what_cannot_be_kept_is_refused(old: str, new: str, line: int, word: str) -> None:
+def test_an_unsupported_slo_is_rejected(old: str, new: str, line: int, word: str) -> None:
     """The error names the file, the line and what to write instead."""
     with pytest.raises(FileError) as refused:
         parse_objectives([("slo.yaml", SLO.replace(old, new))])
@@ -99,7 +99,7 @@ def test_what_cannot_be_kept_is_refused(old: str, new: str, line: int, word: str
     assert word in str(refused.value)
 
 
-def test_an_indicator_in_another_document_must_be_one_of_availability() -> None:
+def test_a_referenced_indicator_must_measure_availability() -> None:
     """``indicatorRef`` is looked up in all files; an SLO of latency does not become an objective of availability."""
     inline = SLO[SLO.index("  indicator:") : SLO.index("  timeWindow:")]
     slo = SLO.replace(inline, "  indicatorRef: answers\n")
@@ -128,12 +128,12 @@ RATIO = SLO.replace(
 
 
 def of_metric(name: str) -> str:
-    """A limit for what a metric tells of each answer."""
+    """Return an SLO with a threshold on each response's latency."""
     return THRESHOLD.replace("METRIC", name)
 
 
 def of_bucket(query: str) -> str:
-    """A share of answers that a query counts."""
+    """Return an SLO on the share of responses that a query counts."""
     return RATIO.replace("GOOD", query)
 
 
@@ -147,7 +147,7 @@ def of_bucket(query: str) -> str:
         (of_bucket('"answers_ms_bucket{job=\\"shop\\", le = \\"20\\"}"').replace("'", ""), 20, 0.99999),
     ],
 )  # fmt: skip
-def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: float, objective: float) -> None:
+def test_a_latency_limit_becomes_a_separate_objective(text: str, limit_ms: float, objective: float) -> None:
     """As a threshold or as a bucket, in the metric's unit; the table keeps its objective of availability."""
     found = parse_objectives([("latency.yaml", text), ("availability.yaml", SLO)])
     assert found.slow == {"orders": SlowObjective(limit_ms=limit_ms, objective=objective)}
@@ -171,7 +171,7 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
         (of_bucket(f'{TIMES}_bucket{{le="1"}} - {TIMES}_bucket{{le="0.5"}}'), 13, "write one number"),
     ],
 )  # fmt: skip
-def test_a_limit_that_cannot_be_kept_is_refused(text: str, line: int, words: str) -> None:
+def test_an_unsupported_latency_limit_is_rejected(text: str, line: int, words: str) -> None:
     """It becomes neither another limit nor an objective of availability."""
     with pytest.raises(FileError) as refused:
         parse_objectives([("slo.yaml", text)])
@@ -180,7 +180,7 @@ def test_a_limit_that_cannot_be_kept_is_refused(text: str, line: int, words: str
 
 
 def test_a_list_of_objects_and_the_older_version_are_read() -> None:
-    """In v1alpha the metrics stand in the objective."""
+    """In v1alpha the metrics are inside the objective."""
     text = """- {apiVersion: openslo/v1alpha, kind: Service}
 - apiVersion: openslo/v1alpha
   kind: SLO
@@ -215,8 +215,8 @@ def test_an_annotation_names_the_table_and_a_label_must_agree() -> None:
         parse_objectives([("a.yaml", both.replace("TABLE", "carts"))])
 
 
-def test_all_requests_of_a_histogram_are_no_limit() -> None:
-    """Its last bucket counts every answer, however slow."""
+def test_the_last_bucket_of_a_histogram_is_not_a_latency_limit() -> None:
+    """It counts every response, however slow."""
     found = parse_objectives([("slo.yaml", of_bucket(f'{TIMES}_bucket{{le="+Inf", code="200"}}'))])
     assert (found.tables, found.slow) == ({"orders": 0.99999}, {})
 
@@ -228,8 +228,7 @@ def test_two_objectives_of_one_table_are_refused(text: str) -> None:
         parse_objectives([("a.yaml", text), ("b.yaml", text)])
 
 
-def test_configuration_takes_them_and_wins_over_them(tmp_path: Path) -> None:
-    """What fivenines.yaml says itself comes first."""
+def test_the_configuration_file_overrides_openslo_objectives(tmp_path: Path) -> None:
     (tmp_path / "slo.yaml").write_text(f"{SLO}---\n{DEFAULT}---\n{of_metric(TIMES)}")
     files = [str(tmp_path / "slo.yaml")]
     found = CfaConfig.model_validate({"objectives": {"openslo": files}}).objectives

@@ -11,7 +11,7 @@ from cfa.state.database import Commit, StateStore
 from tests.cfa.shell_world import EPOCH, incident, updated
 
 
-class Place:
+class FakeDestination:
     """A destination in memory."""
 
     def __init__(
@@ -23,7 +23,7 @@ class Place:
         self.at_once = self.most_at_once = 0
 
     async def send(self, notification: Notification, now: float) -> None:
-        """Takes it, refuses it, or never answers."""
+        """Accept the notification, reject it, or hang."""
         self.attempts += 1
         self.at_once += 1
         self.most_at_once = max(self.most_at_once, self.at_once)
@@ -61,12 +61,12 @@ def closed(version: Incident) -> Incident:
     return replace(version, state="closed", closed_at=EPOCH)
 
 
-class HandClock:
+class ManualClock:
     """A clock that the test sets."""
 
     def __init__(self) -> None:
         self.at = EPOCH
 
     def __call__(self) -> float:
-        """What the test says."""
+        """Return the time that the test has set."""
         return self.at

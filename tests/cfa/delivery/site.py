@@ -47,14 +47,14 @@ class Site:
         self.folder, self.elapsed, self.second = folder, 0, 0
         self.got, self.times, self.refused, self.keys = (defaultdict(list) for _ in range(4))
         self.away, self.faults, self.feed = set(), [], SteppedFeed()
-        self.stack, self._life = contextlib.AsyncExitStack(), contextlib.AsyncExitStack()
+        self.stack, self._engine_stack = contextlib.AsyncExitStack(), contextlib.AsyncExitStack()
 
     async def start(self, services, destinations, **settings):
         """Start the engine. A destination is a webhook at its name, unless it has a ``kind`` or is ``at`` another."""
         app = web.Application()
         app.router.add_post("/{name}", self._receive)
         url = await self.stack.enter_async_context(serving(app))
-        self.stack.push_async_callback(self._life.aclose)
+        self.stack.push_async_callback(self._engine_stack.aclose)
         listed = [_destination(url, name, **own) for name, own in destinations.items()]
         self.story = Story(services, cfa={"destinations": listed, **settings})
         self.config = self.story.config.cfa.model_copy(update={"data_dir": self.folder})
@@ -81,32 +81,32 @@ class Site:
         ports = process.Ports(
             collectors=open_feed, troubles=lambda *_: {}, clock=self._now, monotonic=lambda: float(self.elapsed)
         )
-        self.store = self._life.enter_context(StateStore(self.folder / "cfa.sqlite"))
-        self.alarm = await self._life.enter_async_context(process.build(self.config, self.store, ports))
+        self.store = self._engine_stack.enter_context(StateStore(self.folder / "cfa.sqlite"))
+        self.alarm = await self._engine_stack.enter_async_context(process.build(self.config, self.store, ports))
         self.alarm.engine.evaluator.faults.handler = lambda name, _: self.faults.append(name)
         self._outbox = self.alarm.jobs["outbox"].__self__
         self._outbox._jitter = lambda: 0.0
         self._workers = [_DestinationWorker(self._outbox, each) for each in self._outbox._destinations]
         self.feed.idle.clear()
-        await self._life.enter_async_context(running(self.alarm.engine.run()))
+        await self._engine_stack.enter_async_context(running(self.alarm.engine.run()))
         await asyncio.wait_for(self.feed.idle.wait(), 60)
 
     async def restart(self, *, is_killed=False):
         """Stop the engine and start it again. One that is killed saves no last snapshot."""
         self.alarm.engine._uncommitted = is_killed
-        await self._life.aclose()
+        await self._engine_stack.aclose()
         await self._boot()
 
     async def back_up(self):
         """Copy the database, and note how far the collector's feed had come."""
-        await self._life.aclose()
+        await self._engine_stack.aclose()
         _copy(self.folder / "cfa.sqlite", self.folder / "backup.sqlite")
         self._backed_up = len(self.feed.entries)
         await self._boot()
 
     async def restore(self):
         """Put the backup's database and feed in place, as ``fivenines restore`` does, and start on them."""
-        await self._life.aclose()
+        await self._engine_stack.aclose()
         _copy(self.folder / "backup.sqlite", self.folder / "cfa.sqlite")
         del self.feed.entries[self._backed_up :]
         with StateStore(self.folder / "cfa.sqlite") as store:
@@ -166,7 +166,7 @@ class Site:
         async with TestClient(TestServer(self.alarm.app)) as client:
             return await (await client.get(path)).json()
 
-    def heard(self, name):
+    def received(self, name):
         """Return a webhook's messages as "KIND SERVICES", without those about fivenines itself."""
         about_services = (body for body in self.got[name] if body["incident"]["services"])
         return [f"{body['notify']} {','.join(sorted(body['incident']['services']))}" for body in about_services]

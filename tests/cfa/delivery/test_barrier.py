@@ -92,7 +92,7 @@ def logged(site, service):
 @pytest.mark.parametrize("place", PLACES)
 async def test_the_service_gets_a_plain_page_and_its_end_and_another_is_untouched(tmp_path, monkeypatch, place):
     monkeypatch.setattr("cfa.state.database.StateStore.signing_key", lambda _: "the same for both sites")
-    undisturbed = await outages(tmp_path / "undisturbed", blog_leads=15)
+    baseline = await outages(tmp_path / "undisturbed", blog_leads=15)
     raised = break_for_blog(monkeypatch, place)
     site = await outages(tmp_path / "broken", blog_leads=15)
     assert raised
@@ -100,9 +100,9 @@ async def test_the_service_gets_a_plain_page_and_its_end_and_another_is_untouche
     assert [body["notify"] for _, body in blog["hook"]] == ["trigger", "resolve"]
     assert [text_of(body).split()[0] for _, body in blog["hook"]] == logged(site, "blog") == ["PAGE", "RESOLVED"]
     assert [body["event_action"] for _, body in blog["pager"]] == ["trigger", "resolve"]
-    for name, messages in about(undisturbed, "blog").items():
+    for name, messages in about(baseline, "blog").items():
         assert [at for at, _ in blog[name]] == [at for at, _ in messages]
-    assert about(site, "shop") == about(undisturbed, "shop")
+    assert about(site, "shop") == about(baseline, "shop")
     assert logged(site, "shop") == ["PAGE", "RESOLVED"]
 
 
@@ -112,6 +112,6 @@ async def test_services_that_fail_together_are_both_paged_and_resolved(tmp_path,
     site = await outages(tmp_path, blog_leads=0)
     assert raised
     for service in ("blog", "shop"):
-        assert [each.split()[0] for each in site.heard("hook") if service in each] == ["trigger", "resolve"]
+        assert [each.split()[0] for each in site.received("hook") if service in each] == ["trigger", "resolve"]
     last_actions = {key: action for action, key in site.events("pager")}
     assert set(last_actions.values()) == {"resolve"}

@@ -44,7 +44,7 @@ async def test_a_webhook_gets_every_message_in_each_incidents_order(site):
     await miss_outages(site, {})
     assert len(site.got["hook"]) == 7
     for service in ("blog", "wiki", "shop"):
-        missed, live = ([each for each in site.heard(name) if service in each] for name in ("away", "hook"))
+        missed, live = ([each for each in site.received(name) if service in each] for name in ("away", "hook"))
         assert missed == live
     assert sorted(site.keys["away"]) == sorted(site.keys["hook"])
 

@@ -26,11 +26,11 @@ async def test_an_outage_that_joins_a_delivered_page_takes_the_fallback(site):
     await site.run(20, "db")
     site.away.add("oncall")
     await site.run(10, "db", "shop")
-    assert (site.heard("oncall"), site.heard("spare")) == (["trigger db"], [])
+    assert (site.received("oncall"), site.received("spare")) == (["trigger db"], [])
     await site.run(10, "db", "shop")
-    assert site.heard("spare") == ["trigger db,shop"]
+    assert site.received("spare") == ["trigger db,shop"]
     await site.run(30)
-    assert site.heard("spare") == ["trigger db,shop", "resolve shop"]
+    assert site.received("spare") == ["trigger db,shop", "resolve shop"]
 
 
 async def test_a_fallback_is_worded_when_it_is_sent_and_is_on_the_timeline(site):
@@ -55,7 +55,7 @@ async def test_an_escalation_is_worded_when_it_is_sent_and_is_on_the_timeline(si
     assert f"({site.times['boss'][0] - 6} s)" in text_of(page)
     assert page["incident"]["evidence"]["failures"] > 40
     await site.run(15)
-    assert site.heard("boss") == site.heard("oncall") == ["trigger shop", "resolve shop"]
+    assert site.received("boss") == site.received("oncall") == ["trigger shop", "resolve shop"]
     assert detours(await site.get(f"/v1/incidents/{site.incident_id('boss')}")) == [("escalation", "sent to boss")]
 
 
@@ -98,4 +98,4 @@ async def test_one_address_under_several_names_gets_each_message_once(site):
     await site.start({"shop": {}, "blog": {}}, destinations, routes=routes, escalations=escalations)
     await site.run(20, "shop", "blog")
     await site.run(15)
-    assert site.heard("team") == ["trigger blog,shop", "resolve blog,shop"]
+    assert site.received("team") == ["trigger blog,shop", "resolve blog,shop"]

@@ -26,7 +26,7 @@ from cfa.incidents.notification import Notification
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.engine.scripted_runs import TIMELINE
-from tests.cfa.shell_world import ScriptedJudgement, eventually
+from tests.cfa.shell_world import ScriptedEvaluator, eventually
 
 T = TypeVar("T")
 CONFIG = CfaConfig.model_validate(
@@ -54,15 +54,15 @@ class Killed(BaseException):
     """The process is gone."""
 
 
-class Mortality:
-    """Counts the points; the life ends at the given one, and nothing happens after."""
+class CrashPoints:
+    """Counts crash points, and kills the run at the given one."""
 
     def __init__(self, ends_at: int | None = None) -> None:
         self.ends_at, self.count, self.dead = ends_at, 0, False
         self.last = ""
 
     def point(self, what: str) -> None:
-        """One point."""
+        """Pass one crash point."""
         if self.dead:
             raise Killed
         self.count += 1
@@ -71,52 +71,53 @@ class Mortality:
             raise Killed
 
 
-class MortalStore(StateStore):
-    """Every call is two points: not done yet, and durable."""
+class CrashingStore(StateStore):
+    """A store with a crash point before and after each call."""
 
-    mortality: Mortality
+    crash_points: CrashPoints
 
     async def run(self, work: Callable[..., T], *args: Any, **kwargs: Any) -> T:
-        """Does it, or dies."""
+        """Run the call, or crash."""
         name = getattr(work, "__name__", "?")
-        self.mortality.point(f"before {name}")
+        self.crash_points.point(f"before {name}")
         done = await super().run(work, *args, **kwargs)
-        self.mortality.point(f"after {name}")
+        self.crash_points.point(f"after {name}")
         return done
 
 
-class MortalPlace:
-    """A destination outside of the process: what it took stays taken."""
+class CrashingDestination:
+    """A destination outside the process, so that what it accepted survives a crash."""
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, taken: list[str], mortality: Mortality, *, shut: bool = False) -> None:
-        self.name, self.taken, self.mortality, self.shut = name, taken, mortality, shut
+    def __init__(self, name: str, taken: list[str], crash_points: CrashPoints, *, is_down: bool = False) -> None:
+        self.name, self.taken, self.crash_points, self.is_down = name, taken, crash_points, is_down
 
     async def send(self, notification: Notification, now: float) -> None:
-        """Takes it; dies before it did, or before anybody knew."""
-        self.mortality.point(f"before send {self.name}")
+        """Accept the notification, with a crash point before and after."""
+        self.crash_points.point(f"before send {self.name}")
         await asyncio.sleep(0)
-        if self.shut:
+        if self.is_down:
             raise DeliveryFailed("HTTP 503")
         self.taken.append(notification.key)
-        self.mortality.point(f"after send {self.name}")
+        self.crash_points.point(f"after send {self.name}")
 
     async def close(self) -> None:
-        """Nothing is held."""
+        """Nothing to close."""
 
 
 class EndlessFeed:
-    """The timeline, two entries at a time; at its end nothing more comes.
+    """The timeline, two entries at a time, after which it blocks.
 
-    It goes on only when the fallback has each page so far, because of one that is over it would get only a summary.
+    It continues only when the fallback has each page so far, because for a page that is already over it would get only
+    a summary.
     """
 
     def __init__(self, fallback: list[str]) -> None:
         self.fallback = fallback
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """What comes after the cursor."""
+        """Return the entries after the cursor."""
         paged = [one.host.split()[1] for one in TIMELINE[:after] if one.host.startswith("trigger")]
         await eventually(lambda: all(f"i-{name}/trigger/1" in self.fallback for name in paged), 30)
         found = [one for one in TIMELINE if one.cursor > after][:2]
@@ -134,41 +135,41 @@ class World:
         self.in_doubt: dict[str, set[str]] = {name: set() for name in self.taken}
         """What a destination had taken when the life ended, without a mark in the file."""
 
-    async def live(self, mortality: Mortality) -> ScriptedJudgement | None:
-        """One life: until it is killed (None), or until everything is judged and told."""
-        with MortalStore(self.path) as store:
-            store.mortality = mortality
+    async def run_until_killed(self, crash_points: CrashPoints) -> ScriptedEvaluator | None:
+        """Run until killed (None), or until everything is evaluated and delivered."""
+        with CrashingStore(self.path) as store:
+            store.crash_points = crash_points
             engine = None
             try:
                 engine = await Engine.open(
                     CONFIG,
                     store,
                     EndlessFeed(self.taken["chat"]),
-                    ScriptedJudgement,
+                    ScriptedEvaluator,
                     Routes.from_config(CONFIG.destinations, CONFIG.routes),
                 )
                 engine._save_period = 0.0
-                places = [MortalPlace(n, t, mortality, shut=n == "shut") for n, t in self.taken.items()]
+                places = [CrashingDestination(n, t, crash_points, is_down=n == "shut") for n, t in self.taken.items()]
                 began = time.time()
                 clock = lambda: began + (time.time() - began) * SPEED  # noqa: E731
                 outbox = Outbox(store, places, clock=clock, monotonic=clock, jitter=lambda: 0.0)
                 engine.committer.wake = outbox.wake
                 monitor = DeliveryMonitor(CONFIG, store, outbox, engine.committer, clock=clock)
                 work = (engine.run(), outbox.run(), monitor.run())
-                await self._until_told(store, engine, outbox, [asyncio.ensure_future(one) for one in work])
+                await self._until_delivered(store, engine, outbox, [asyncio.ensure_future(one) for one in work])
             except (Killed, BaseExceptionGroup):
-                if not mortality.dead:
+                if not crash_points.dead:
                     raise
                 return None
-            assert isinstance(engine.evaluator, ScriptedJudgement)
+            assert isinstance(engine.evaluator, ScriptedEvaluator)
             return engine.evaluator
 
-    async def _until_told(
+    async def _until_delivered(
         self, store: StateStore, engine: Engine, outbox: Outbox, tasks: list[asyncio.Future[None]]
     ) -> None:
         try:
             async with asyncio.timeout(30):
-                while not (engine.cursor == len(TIMELINE) and self._all_told(store)):
+                while not (engine.cursor == len(TIMELINE) and self._all_delivered(store)):
                     for task in tasks:
                         if task.done():
                             task.result()
@@ -182,41 +183,41 @@ class World:
             if isinstance(end, (Killed, BaseExceptionGroup)):
                 raise end
 
-    def note_doubts(self) -> None:
-        """To be asked between two lives."""
+    def note_possible_repeats(self) -> None:
+        """Note which deliveries may be repeated. Call it between two runs."""
         with StateStore(self.path) as store:
             for name, taken in self.taken.items():
                 self.in_doubt[name] = {one.notification.key for one in store.waiting(name)} & set(taken)
 
-    def _all_told(self, store: StateStore) -> bool:
+    def _all_delivered(self, store: StateStore) -> bool:
         rows = store._db.execute("SELECT destination, delivered_at FROM outbox").fetchall()
         waits = {name for name, delivered_at in rows if delivered_at is None}
         followed = sum(name == "chat" for name, _ in rows) == 6
         return waits <= {"shut"} and followed
 
 
-async def disturbed(at: int | None) -> tuple[Mortality, World, ScriptedJudgement]:
-    """A run that is killed at this point, if there is one, and then a life to the end."""
+async def run_with_crash(at: int | None) -> tuple[CrashPoints, World, ScriptedEvaluator]:
+    """Run until killed at this point, if there is one, and then run again to the end."""
     with tempfile.TemporaryDirectory() as folder:
-        world, mortality = World(Path(folder)), Mortality(at)
-        judge = await world.live(mortality)
-        if judge is None:
-            world.note_doubts()
-            judge = await world.live(Mortality())
-            assert judge is not None
+        world, crash_points = World(Path(folder)), CrashPoints(at)
+        evaluator = await world.run_until_killed(crash_points)
+        if evaluator is None:
+            world.note_possible_repeats()
+            evaluator = await world.run_until_killed(CrashPoints())
+            assert evaluator is not None
         with StateStore(world.path) as store, contextlib.suppress(KeyError):
             ids = [(one["incident"], one["event"], one["n"], one["destination"]) for one in store.pages(0.0)]
             assert len(ids) == len(set(ids)) == 6 * 4
             assert {one.id: one.state for one in store.incidents()} == dict.fromkeys(
                 ("i-one", "i-two", "i-three"), "closed"
             )
-        return mortality, world, judge
+        return crash_points, world, evaluator
 
 
-def check(mortality: Mortality, world: World, judge: ScriptedJudgement, calm: ScriptedJudgement) -> None:
-    """Nothing lost, nothing twice except what a destination took while its mark was not yet written, and all in order."""
-    where = f"killed {mortality.last} (point {mortality.ends_at})"
-    assert judge.snapshot() == calm.snapshot(), where
+def check(crash_points: CrashPoints, world: World, evaluator: ScriptedEvaluator, baseline: ScriptedEvaluator) -> None:
+    """Assert that all arrived in order, and that only messages delivered but not yet marked were repeated."""
+    where = f"killed {crash_points.last} (point {crash_points.ends_at})"
+    assert evaluator.snapshot() == baseline.snapshot(), where
     pages = {"i-one": ["trigger", "update", "resolve"], "i-two": ["trigger", "update", "resolve"]}
     for name in ("log", "hook", "chat"):
         taken = world.taken[name]
@@ -238,19 +239,17 @@ def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
-async def test_killed_at_some_points_nothing_is_lost_or_told_twice() -> None:
-    """A spread of the points, for every day."""
-    calm = await disturbed(None)
-    for at in range(3, calm[0].count, max(1, calm[0].count // 25)):
-        mortality, world, judge = await disturbed(at)
-        check(mortality, world, judge, calm[2])
+async def test_a_kill_at_a_sample_of_points_neither_loses_nor_repeats_a_message() -> None:
+    baseline = await run_with_crash(None)
+    for at in range(3, baseline[0].count, max(1, baseline[0].count // 25)):
+        crash_points, world, evaluator = await run_with_crash(at)
+        check(crash_points, world, evaluator, baseline[2])
 
 
 @pytest.mark.proof(part="kills", ci=True)
-async def test_killed_at_every_point_nothing_is_lost_or_told_twice() -> None:
-    """All of them."""
-    calm = await disturbed(None)
-    assert calm[0].count > 100
-    for at in range(1, calm[0].count + 1):
-        mortality, world, judge = await disturbed(at)
-        check(mortality, world, judge, calm[2])
+async def test_a_kill_at_any_point_neither_loses_nor_repeats_a_message() -> None:
+    baseline = await run_with_crash(None)
+    assert baseline[0].count > 100
+    for at in range(1, baseline[0].count + 1):
+        crash_points, world, evaluator = await run_with_crash(at)
+        check(crash_points, world, evaluator, baseline[2])

@@ -21,7 +21,7 @@ from cfa.detectors.rules.failing_destinations import backlog_of
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification
 from cfa.state.database import Commit, StateStore
-from tests.cfa.delivery.outbox_support import HandClock, Place, closed, plan, put
+from tests.cfa.delivery.outbox_support import FakeDestination, ManualClock, closed, plan, put
 from tests.cfa.shell_world import EPOCH, eventually, incident, running, updated
 
 WEBHOOK = Destination(kind="webhook", url="https://chat.test")
@@ -29,9 +29,8 @@ MAIL = Destination(kind="smtp", smtp={"sender": "fivenines@example.org", "recipi
 STORY = [("a", "trigger"), ("b", "trigger"), ("a", "update"), ("a", "resolve"), ("b", "resolve")]
 
 
-async def test_each_incident_is_told_in_order_although_attempts_fail(tmp_path: Path) -> None:
-    """With refusals in between, trigger still comes before update before resolve, and nothing is missing."""
-    place, clock = Place("hook", refuses=4), HandClock()
+async def test_each_incidents_messages_arrive_in_order_although_attempts_fail(tmp_path: Path) -> None:
+    place, clock = FakeDestination("hook", refuses=4), ManualClock()
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), *STORY)
         outbox = Outbox(store, [place], clock=clock, monotonic=clock, jitter=lambda: 0.0)
@@ -44,29 +43,29 @@ async def test_each_incident_is_told_in_order_although_attempts_fail(tmp_path: P
                     break
         pages = store.pages(0.0)
     for name in ("a", "b"):
-        heard = [key.split("/")[1] for key in place.taken if key.startswith(f"i-{name}/")]
-        assert heard == [word for one, word in STORY if one == name]
+        received = [key.split("/")[1] for key in place.taken if key.startswith(f"i-{name}/")]
+        assert received == [word for one, word in STORY if one == name]
     assert sum(page["attempts"] for page in pages) == place.attempts == 9
     assert all(page["delivered_at"] and page["last_error"] is None for page in pages)
 
 
-async def test_a_black_hole_delays_nobody_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One destination never answers; the other has everything at once, and the first one's attempts end at their deadline."""
+async def test_a_hanging_destination_delays_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its attempts end at their deadline."""
     monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.05)
-    hole, place = Place("hole", hangs=True), Place("log")
+    hole, place = FakeDestination("hole", hangs=True), FakeDestination("log")
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("log", "hole"), "local"), *STORY)
-        async with running(Outbox(store, [hole, place], clock=HandClock(), monotonic=HandClock()).run()):
+        async with running(Outbox(store, [hole, place], clock=ManualClock(), monotonic=ManualClock()).run()):
             await eventually(lambda: len(place.taken) == 5, 2)
             await eventually(lambda: any("no answer" in (page["last_error"] or "") for page in store.pages(0.0)), 5)
             assert store.pending_counts() == {"hole": 5}
     assert hole.most_at_once <= outbox_module.MAX_IN_FLIGHT
 
 
-async def test_a_broken_destination_is_a_failed_delivery_and_not_a_crash(tmp_path: Path) -> None:
-    """An exception out of a destination is noted as the attempt's error; the outbox goes on."""
+async def test_an_exception_in_a_destination_is_a_failed_delivery(tmp_path: Path) -> None:
+    """It is recorded as the attempt's error, and the outbox continues."""
 
-    class Broken(Place):
+    class Broken(FakeDestination):
         async def send(self, notification: Notification, now: float) -> None:
             """Fails in its own way."""
             raise ZeroDivisionError("oh")
@@ -78,9 +77,9 @@ async def test_a_broken_destination_is_a_failed_delivery_and_not_a_crash(tmp_pat
             assert not task.done()
 
 
-async def test_open_incidents_are_told_again_until_they_end(tmp_path: Path) -> None:
-    """A destination that forgets is refreshed while the incident is open, and hears of the end for a quarter of an hour."""
-    place, clock = Place("am", refresh_seconds=60.0), HandClock()
+async def test_open_incidents_are_refreshed_until_they_end(tmp_path: Path) -> None:
+    """A destination whose alerts expire also gets the resolution repeatedly, for a quarter of an hour."""
+    place, clock = FakeDestination("am", refresh_seconds=60.0), ManualClock()
     planner = Planner(("am",), "local")
     with StateStore(tmp_path / "s") as store:
         put(store, planner, ("a", "trigger"))
@@ -105,11 +104,11 @@ async def test_open_incidents_are_told_again_until_they_end(tmp_path: Path) -> N
     assert place.taken == ["i-a/trigger/1"] * 4 + ["i-a/resolve/1"] * 2 + ["i-b/trigger/1"]
 
 
-async def test_a_slow_receiver_gets_a_page_once_and_holds_up_no_other(tmp_path: Path, monkeypatch: Any) -> None:
-    """Until it answers nothing is sent again, the page counts as not taken, and the next incident's page goes out."""
+async def test_a_slow_receiver_gets_a_page_once_and_delays_no_other_page(tmp_path: Path, monkeypatch: Any) -> None:
+    """Until it responds, the page is neither sent again nor counted as delivered."""
     monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.02)
 
-    class Slow(Place):
+    class Slow(FakeDestination):
         answers = asyncio.Event()
 
         async def send(self, notification: Notification, now: float) -> None:
@@ -125,7 +124,7 @@ async def test_a_slow_receiver_gets_a_page_once_and_holds_up_no_other(tmp_path: 
     with StateStore(tmp_path / "s") as store:
         put(store, planner, ("a", "trigger"), ("b", "trigger"))
         paces = {"chat": Pacer(can_batch=True, most_per_minute=9)}
-        async with running(Outbox(store, [place], paces=paces, clock=HandClock(), monotonic=HandClock()).run()):
+        async with running(Outbox(store, [place], paces=paces, clock=ManualClock(), monotonic=ManualClock()).run()):
             await eventually(lambda: place.taken == ["i-a/trigger/1", "i-b/trigger/1"])
             assert backlog_of(WEBHOOK, store.waiting("chat"), 0.0).error == "no answer yet"
             place.answers.set()
@@ -135,14 +134,14 @@ async def test_a_slow_receiver_gets_a_page_once_and_holds_up_no_other(tmp_path: 
 
 
 async def test_the_part_of_a_batch_that_arrived_is_not_sent_again(tmp_path: Path) -> None:
-    class Halfway(Place):
+    class Halfway(FakeDestination):
         async def send_together(self, notifications: Sequence[Notification], now: float) -> None:
             self.taken.append(notifications[0].key)
             failure = DeliveryFailed("HTTP 429")
             failure.accepted = frozenset(self.taken)
             raise failure
 
-    place, clock = Halfway("chat"), HandClock()
+    place, clock = Halfway("chat"), ManualClock()
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("chat",), "local"), ("a", "trigger"), ("b", "trigger"))
         outbox = Outbox(
@@ -157,10 +156,10 @@ async def test_the_part_of_a_batch_that_arrived_is_not_sent_again(tmp_path: Path
     assert place.taken == ["i-a/trigger/1", "i-b/trigger/1"]
 
 
-async def test_no_delivery_goes_on_without_the_lease(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The other engine speaks from then on, so what hangs here is ended, however patient we are."""
+async def test_losing_the_lease_cancels_deliveries_in_flight(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The other engine sends from then on, so a hanging attempt must end before its timeout."""
     monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.02)
-    place, left = Place("hook", hangs=True), [9.0]
+    place, left = FakeDestination("hook", hangs=True), [9.0]
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"))
         async with running(Outbox(store, [place], permit=lambda: left[0]).run()):
@@ -169,10 +168,10 @@ async def test_no_delivery_goes_on_without_the_lease(tmp_path: Path, monkeypatch
             await eventually(lambda: place.at_once == 0)
 
 
-async def test_who_asks_for_time_is_left_alone_by_all_pages(tmp_path: Path) -> None:
-    """One page is told to wait a minute and a half; another incident's page waits as long."""
+async def test_retry_after_delays_all_pages_to_that_destination(tmp_path: Path) -> None:
+    """One page gets a delay of 90 s, and another incident's page waits as long."""
 
-    class Busy(Place):
+    class Busy(FakeDestination):
         async def send(self, notification: Notification, now: float) -> None:
             """Wants to be left alone, once."""
             self.attempts += 1
@@ -180,8 +179,8 @@ async def test_who_asks_for_time_is_left_alone_by_all_pages(tmp_path: Path) -> N
                 raise DeliveryFailed("HTTP 429", wait_seconds=90.0)
             self.taken.append(notification.key)
 
-    place, clock, planner = Busy("hook"), HandClock(), Planner(("hook", "log"), "local")
-    log = Place("log")
+    place, clock, planner = Busy("hook"), ManualClock(), Planner(("hook", "log"), "local")
+    log = FakeDestination("log")
     with StateStore(tmp_path / "s") as store:
         put(store, planner, ("a", "trigger"))
         outbox = Outbox(store, [place, log], clock=clock, monotonic=clock)
@@ -197,17 +196,17 @@ async def test_who_asks_for_time_is_left_alone_by_all_pages(tmp_path: Path) -> N
             await eventually(lambda: sorted(place.taken) == ["i-a/trigger/1", "i-b/trigger/1"])
 
 
-async def test_those_who_have_it_are_not_told_again(tmp_path: Path) -> None:
-    """After a delivery in part only the rest is tried, also by the next process; the destination does not count as broken."""
+async def test_after_a_partial_delivery_only_the_remaining_recipients_are_retried(tmp_path: Path) -> None:
+    """This also holds after a restart, and the destination does not count as broken."""
 
-    class Half(Place):
+    class PartlyFailing(FakeDestination):
         async def send(self, notification: Notification, now: float) -> None:
             """Reaches ann at first, then whoever is left."""
             self.taken.append(",".join(notification.only))
             if not notification.only:
                 raise DeliveryFailed("450 for ben", only=("ben",))
 
-    place, clock = Half("mail"), HandClock()
+    place, clock = PartlyFailing("mail"), ManualClock()
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("mail",), "local"), ("a", "trigger"))
         outbox = Outbox(store, [place], clock=clock, monotonic=clock)
@@ -223,8 +222,8 @@ async def test_those_who_have_it_are_not_told_again(tmp_path: Path) -> None:
 
 
 async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was taken is marked as soon as there is room, and is not sent again meanwhile."""
-    place, tries = Place("hook"), []
+    """A delivered page is marked as soon as there is room, and is not sent again meanwhile."""
+    place, tries = FakeDestination("hook"), []
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"))
         mark = store.mark_delivered
@@ -241,9 +240,9 @@ async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.M
     assert (place.taken, len(tries)) == (["i-a/trigger/1"], 2)
 
 
-async def test_notices_of_older_releases_are_delivered(tmp_path: Path) -> None:
-    """They do not say whom they are left for: it is everybody."""
-    place = Place("hook")
+async def test_notifications_of_older_releases_are_delivered(tmp_path: Path) -> None:
+    """They do not list their remaining recipients, so they go to all."""
+    place = FakeDestination("hook")
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"))
         store._db.execute("UPDATE outbox SET body = CAST(json_remove(CAST(body AS TEXT), '$.only') AS BLOB)")
@@ -251,13 +250,13 @@ async def test_notices_of_older_releases_are_delivered(tmp_path: Path) -> None:
             await eventually(lambda: place.taken == ["i-a/trigger/1"])
 
 
-def _more_than(place: Place, number: int) -> Callable[[], bool]:
+def _more_than(place: FakeDestination, number: int) -> Callable[[], bool]:
     return lambda: len(place.taken) > number
 
 
-async def test_a_notice_nobody_took_for_a_day_is_given_up_and_says_so(tmp_path: Path) -> None:
-    """After a day of failures the notification is abandoned, visibly, and its successor is sent."""
-    place, clock = Place("hook", refuses=1), HandClock()
+async def test_a_notification_is_abandoned_after_a_day_of_failures(tmp_path: Path) -> None:
+    """This is reported, and the next one is sent."""
+    place, clock = FakeDestination("hook", refuses=1), ManualClock()
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"), ("a", "resolve"))
         clock.at += ABANDON_AFTER_SECONDS + 1
@@ -266,16 +265,15 @@ async def test_a_notice_nobody_took_for_a_day_is_given_up_and_says_so(tmp_path: 
         assert [page["abandoned"] for page in store.pages(0.0)] == [False, True]
 
 
-async def test_what_was_meant_for_a_removed_destination_is_given_up(tmp_path: Path) -> None:
-    """Notifications for a destination that is no longer configured do not wait for ever."""
+async def test_notifications_for_a_removed_destination_are_abandoned(tmp_path: Path) -> None:
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("old",), "local"), ("a", "trigger"))
-        async with running(Outbox(store, [Place("log")]).run()):
+        async with running(Outbox(store, [FakeDestination("log")]).run()):
             await eventually(lambda: not store.pending_counts())
         assert store.pages(0.0)[0]["last_error"] == "no longer configured"
 
 
-def recalled(store: StateStore, routes: Routes | tuple[str, ...]) -> Planner:
+def restored_planner(store: StateStore, routes: Routes | tuple[str, ...]) -> Planner:
     """A planner that knows of the incident ``a`` only what is stored."""
     planner = Planner(routes, "local")
     sent = store.latest_notifications("i-a", list(planner.routes.aliases))
@@ -298,18 +296,17 @@ def ticket(**changes: Any) -> Incident:
     return incident("a", severity="ticket", paged_at=None, **changes)
 
 
-def test_a_replayed_plan_is_the_same_plan(tmp_path: Path) -> None:
-    """From the stored notifications, the same change gives notifications of the same identity."""
+def test_planning_the_same_change_again_gives_the_same_notification_ids(tmp_path: Path) -> None:
     planner = Planner(("log", "hook"), "local")
     with StateStore(tmp_path / "s") as store:
         put(store, planner, ("a", "trigger"), ("a", "update"))
         again = updated(store.incident("i-a"))
         first = plan(planner, again)
-        assert plan(recalled(store, ("log", "hook")), again) == first
+        assert plan(restored_planner(store, ("log", "hook")), again) == first
     assert {(one.n, one.destination) for one in first} == {(2, "log"), (2, "hook")}
 
 
-def test_labels_stay_as_first_told() -> None:
+def test_labels_stay_as_in_the_first_message() -> None:
     """A scope that is refined after the trigger does not make another alert of the same incident."""
     planner = Planner(("am",), "local")
     (trigger,) = plan(planner, incident("a"))
@@ -324,13 +321,13 @@ def test_a_ticket_keeps_its_labels(tmp_path: Path) -> None:
     (begin,) = plan(Planner(routes, "local"), ticket())
     with StateStore(tmp_path / "s") as store:
         store.apply(Commit(incidents=((EPOCH, ticket()),), notifications=(begin,)), EPOCH)
-        (end,) = plan(recalled(store, routes), closed(ticket(scope={"region": "local"}, operations=("read",))))
+        (end,) = plan(restored_planner(store, routes), closed(ticket(scope={"region": "local"}, operations=("read",))))
     assert (begin.labels, begin.is_end, end.is_end) == (end.labels, False, True)
     assert end.key == "i-a/ticket/2"
 
 
-def test_a_ticket_that_became_a_muted_page_ends_for_those_who_had_it() -> None:
-    """Nobody was paged, so there is no resolve; those with the ticket hear of its end, and nobody else."""
+def test_a_ticket_that_became_a_muted_page_ends_only_where_the_ticket_was_sent() -> None:
+    """Nobody was paged, so there is no resolve."""
     planner, muted = Planner(accepting(board="ticket", oncall="page"), "local"), incident("a", muted_by=("s-1",))
     plan(planner, ticket())
     assert plan(planner, muted) == ()
@@ -339,12 +336,12 @@ def test_a_ticket_that_became_a_muted_page_ends_for_those_who_had_it() -> None:
 
 
 @pytest.mark.parametrize("version", [ticket(), incident("a")])
-def test_who_was_told_nothing_is_told_no_end(version: Incident) -> None:
+def test_a_destination_that_got_no_message_gets_no_resolution(version: Incident) -> None:
     assert plan(Planner(("log",), "local"), closed(version)) == ()
 
 
 def test_only_pages_wake_people() -> None:
-    """A ticket is written to the log when it opens and closes; a watch is told to nobody."""
+    """A ticket is written to the log when it opens and closes. A watch is not sent at all."""
     planner = Planner(("log", "hook"), "local")
 
     def planned(version: Incident) -> list[tuple[str, str]]:
@@ -356,23 +353,23 @@ def test_only_pages_wake_people() -> None:
 
 
 def test_an_incident_that_comes_back_pages_again() -> None:
-    """The trigger after a resolve has a number of its own, so the outbox does not take it for the one already told."""
+    """The trigger after a resolve has a new number, so the outbox does not treat it as a duplicate."""
     planner, page = Planner(("log",), "local"), incident("a")
     keys = [one.key for version in (page, closed(page), page) for one in plan(planner, version)]
     assert keys == ["i-a/trigger/1", "i-a/resolve/1", "i-a/trigger/2"]
 
 
-def test_a_ticket_after_the_end_of_a_page_is_no_repetition() -> None:
-    """Who takes tickets alone has heard of the end by a ticket; the next one has another number."""
+def test_a_ticket_after_the_end_of_a_page_is_not_a_duplicate() -> None:
+    """A destination for tickets only got the end as a ticket, so the next one needs another number."""
     planner = Planner(accepting(board="ticket"), "local")
 
-    def told(version: Incident) -> list[str]:
+    def planned_kinds(version: Incident) -> list[str]:
         return [notification.key for notification in plan(planner, version)]
 
-    assert told(ticket()) == ["i-a/ticket/1"]
-    assert told(incident("a")) == []
-    assert told(closed(incident("a"))) == ["i-a/ticket/2"]
-    assert told(ticket()) == ["i-a/ticket/3"]
+    assert planned_kinds(ticket()) == ["i-a/ticket/1"]
+    assert planned_kinds(incident("a")) == []
+    assert planned_kinds(closed(incident("a"))) == ["i-a/ticket/2"]
+    assert planned_kinds(ticket()) == ["i-a/ticket/3"]
 
 
 @given(st.integers(1, 10_000), st.floats(0, 1, exclude_max=True))
@@ -380,5 +377,5 @@ def test_retries_back_off_within_their_bounds(attempts: int, jitter: float) -> N
     """Every wait is between a quarter of a second and a minute, and jitter never more than halves it."""
     wait = retry_at(attempts=attempts, now=0.0, jitter=jitter)
     assert 0.25 <= wait <= MAX_BACKOFF_SECONDS
-    calm: Callable[[int], float] = lambda n: retry_at(attempts=n, now=0.0, jitter=0.0)  # noqa: E731
-    assert calm(attempts) / 2 <= wait <= calm(attempts) <= calm(attempts + 1)
+    earliest: Callable[[int], float] = lambda n: retry_at(attempts=n, now=0.0, jitter=0.0)  # noqa: E731
+    assert earliest(attempts) / 2 <= wait <= earliest(attempts) <= earliest(attempts + 1)

@@ -38,7 +38,7 @@ async def messages(folder, restart=None):
                 await site.restart(is_killed=restart == "killed")
     assert site.faults == []
     hooks = {
-        name: list(zip(site.times[name], site.keys[name], site.heard(name), strict=True))
+        name: list(zip(site.times[name], site.keys[name], site.received(name), strict=True))
         for name in ("hook", "spare", "boss")
     }
     return hooks | {"pager": list(zip(site.times["pager"], site.events("pager"), strict=True))}
@@ -46,7 +46,7 @@ async def messages(folder, restart=None):
 
 @pytest.mark.parametrize("restart", ["stopped", "killed"])
 async def test_a_restart_between_any_two_messages_sends_the_same_messages(tmp_path, restart):
-    undisturbed = await messages(tmp_path / "undisturbed")
-    assert len(undisturbed["hook"]) >= 9
-    assert all(undisturbed.values())
-    assert await messages(tmp_path / restart, restart) == undisturbed
+    baseline = await messages(tmp_path / "undisturbed")
+    assert len(baseline["hook"]) >= 9
+    assert all(baseline.values())
+    assert await messages(tmp_path / restart, restart) == baseline

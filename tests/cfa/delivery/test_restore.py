@@ -16,7 +16,7 @@ async def restore_an_outage(site, *, is_acknowledged):
         await site.act("acknowledge", incident)
     await site.back_up()
     await site.run(15)
-    assert site.heard("hook")[-1] == "resolve shop"
+    assert site.received("hook")[-1] == "resolve shop"
     site.skip(3600)
     await site.restore()
     site.got.clear()
@@ -30,7 +30,7 @@ async def test_an_acknowledged_outage_pages_once(site):
     await site.run(10, "shop")
     await site.restart()
     await site.run(15)
-    assert site.heard("hook") == ["trigger shop", "resolve shop"]
+    assert site.received("hook") == ["trigger shop", "resolve shop"]
     (page,) = (body for body in site.got["hook"] if body["notify"] == "trigger")
     assert page["incident"]["acknowledged_at"] is None
     assert site.events("pager", incident) == [("resolve", incident), ("trigger", incident), ("resolve", incident)]
@@ -41,7 +41,7 @@ async def test_an_unacknowledged_outage_is_an_update_and_is_repeated_to_a_pager(
     incident, used = await restore_an_outage(site, is_acknowledged=False)
     await site.run(20, "shop")
     await site.run(15)
-    assert site.heard("hook") == ["update shop", "resolve shop"]
+    assert site.received("hook") == ["update shop", "resolve shop"]
     (update,) = (body for body in site.got["hook"] if body["notify"] == "update")
     assert "restored from a backup" in text_of(update)
     assert site.events("pager", incident) == [("trigger", incident), ("resolve", incident)]
@@ -52,4 +52,4 @@ async def test_an_unacknowledged_outage_is_an_update_and_is_repeated_to_a_pager(
 async def test_an_outage_that_is_over_pages_nobody(site, is_acknowledged):
     incident, _ = await restore_an_outage(site, is_acknowledged=is_acknowledged)
     await site.run(15)
-    assert (site.heard("hook"), site.events("pager", incident)) == (["resolve shop"], [("resolve", incident)])
+    assert (site.received("hook"), site.events("pager", incident)) == (["resolve shop"], [("resolve", incident)])

@@ -26,19 +26,19 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.incident import BlastRadius
-from tests.cfa.delivery.outbox_support import HandClock, Place, closed, plan, put
+from tests.cfa.delivery.outbox_support import FakeDestination, ManualClock, closed, plan, put
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving, updated
 
 
-class Shy(Place):
-    """A destination that takes nothing until it is told to."""
+class UnavailableDestination(FakeDestination):
+    """A destination that rejects everything until the test opens it."""
 
     def __init__(self, name: str, *, for_good: bool = False) -> None:
         super().__init__(name)
         self.open, self.for_good = False, for_good
 
     async def send(self, notification: Notification, now: float) -> None:
-        """Refuses while it is shut."""
+        """Reject the notification while the destination is shut."""
         if not self.open:
             raise DeliveryFailed("HTTP 503", permanent=self.for_good)
         await super().send(notification, now)
@@ -49,11 +49,11 @@ def config(*destinations: dict[str, Any], **changes: Any) -> CfaConfig:
     return CfaConfig.model_validate({"destinations": known, **changes})
 
 
-class Scene:
+class DeliveryRig:
     """Outbox and dispatch over one store, on a clock set by hand."""
 
-    def __init__(self, store: StateStore, settings: CfaConfig, *places: Place) -> None:
-        self.clock, self.store = HandClock(), store
+    def __init__(self, store: StateStore, settings: CfaConfig, *places: FakeDestination) -> None:
+        self.clock, self.store = ManualClock(), store
         self.outbox = Outbox(store, places, clock=self.clock, monotonic=self.clock, jitter=lambda: 0.0)
         self.planner = Planner(
             Routes.from_config(settings.destinations, settings.routes, settings.escalations), "local"
@@ -72,44 +72,46 @@ class Scene:
                 await asyncio.sleep(0.001)
 
 
-def heard(place: Place, name: str = "i-a") -> list[str]:
+def received(place: FakeDestination, name: str = "i-a") -> list[str]:
     return [key.split("/")[1] for key in place.taken if key.startswith(f"{name}/")]
 
 
-async def test_a_page_that_the_first_does_not_take_goes_to_its_fallback(tmp_path: Path) -> None:
-    """After the given time, not before; the fallback hears the end as well, and the first one hears both when it comes back."""
+async def test_an_undelivered_page_goes_to_the_fallback_after_the_delay(tmp_path: Path) -> None:
+    """The fallback also gets the resolution, and the first destination gets both when it is back."""
     settings = config(
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 20}, {"name": "chat", "severities": ["ticket"]}
     )
-    log, oncall, chat = Place("log"), Shy("oncall"), Place("chat")
+    log, oncall, chat = FakeDestination("log"), UnavailableDestination("oncall"), FakeDestination("chat")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, log, oncall, chat)
-        put(store, scene.planner, ("a", "trigger"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(18)
-            assert heard(chat) == []
-            await scene.pass_time(4)
-            assert heard(chat) == ["trigger"]
-            put(store, scene.planner, ("a", "resolve"))
-            await scene.pass_time(2)
-            assert heard(chat) == ["trigger", "resolve"]
+        rig = DeliveryRig(store, settings, log, oncall, chat)
+        put(store, rig.planner, ("a", "trigger"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(18)
+            assert received(chat) == []
+            await rig.pass_time(4)
+            assert received(chat) == ["trigger"]
+            put(store, rig.planner, ("a", "resolve"))
+            await rig.pass_time(2)
+            assert received(chat) == ["trigger", "resolve"]
             oncall.open = True
-            await scene.pass_time(120, 5)
-    assert heard(oncall) == heard(log) == ["trigger", "resolve"]
-    assert heard(chat) == ["trigger", "resolve"]
-    assert scene.committer.added["fallback"] == 1
+            await rig.pass_time(120, 5)
+    assert received(oncall) == received(log) == ["trigger", "resolve"]
+    assert received(chat) == ["trigger", "resolve"]
+    assert rig.committer.added["fallback"] == 1
 
 
-async def test_a_refusal_for_good_goes_to_the_fallback_at_once(tmp_path: Path) -> None:
-    """A revoked key is not waited for."""
+async def test_a_permanent_rejection_goes_to_the_fallback_at_once(tmp_path: Path) -> None:
+    """An example is a revoked key."""
     settings = config({"name": "oncall", "fallback": "chat"}, {"name": "chat", "severities": ["ticket"]})
-    chat = Place("chat")
+    chat = FakeDestination("chat")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, Place("log"), Shy("oncall", for_good=True), chat)
-        put(store, scene.planner, ("a", "trigger"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(3)
-    assert heard(chat) == ["trigger"]
+        rig = DeliveryRig(
+            store, settings, FakeDestination("log"), UnavailableDestination("oncall", for_good=True), chat
+        )
+        put(store, rig.planner, ("a", "trigger"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(3)
+    assert received(chat) == ["trigger"]
 
 
 async def test_a_fallback_gets_a_summary_of_a_page_that_is_already_over(tmp_path: Path) -> None:
@@ -117,138 +119,137 @@ async def test_a_fallback_gets_a_summary_of_a_page_that_is_already_over(tmp_path
     settings = config(
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 10}, {"name": "chat", "severities": ["ticket"]}
     )
-    chat = Place("chat")
+    chat = FakeDestination("chat")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, Place("log"), Shy("oncall"), chat)
-        put(store, scene.planner, ("a", "trigger"), ("a", "resolve"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(14)
-    assert heard(chat) == ["ticket"]
+        rig = DeliveryRig(store, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat)
+        put(store, rig.planner, ("a", "trigger"), ("a", "resolve"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(14)
+    assert received(chat) == ["ticket"]
 
 
 async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path) -> None:
-    """After the given time somebody more is told; an acknowledged one is left alone, and a second look adds nothing."""
+    """An acknowledged page is not escalated, and checking again adds nothing."""
     settings = config(
         {"name": "oncall"},
         {"name": "boss", "severities": ["ticket"]},
         escalations=[{"after_seconds": 300, "to": ["boss", "oncall"]}],
     )
-    oncall, boss = Place("oncall"), Place("boss")
+    oncall, boss = FakeDestination("oncall"), FakeDestination("boss")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, Place("log"), oncall, boss)
-        put(store, scene.planner, ("a", "trigger"), ("b", "trigger"))
+        rig = DeliveryRig(store, settings, FakeDestination("log"), oncall, boss)
+        put(store, rig.planner, ("a", "trigger"), ("b", "trigger"))
         taken = replace(incident("b"), acknowledged_at=EPOCH + 60)
-        await scene.committer.commit([IncidentEvent(incident=taken, event="acknowledged", at=EPOCH + 60, reason="")])
-        async with running(scene.outbox.run()):
-            await scene.pass_time(290, 10)
+        await rig.committer.commit([IncidentEvent(incident=taken, event="acknowledged", at=EPOCH + 60, reason="")])
+        async with running(rig.outbox.run()):
+            await rig.pass_time(290, 10)
             assert boss.taken == []
-            await scene.pass_time(60, 10)
+            await rig.pass_time(60, 10)
             assert boss.taken == ["i-a/trigger/1"]
-            put(store, scene.planner, ("a", "update"), ("a", "resolve"), ("b", "resolve"))
-            await scene.pass_time(5)
-    assert heard(boss) == ["trigger", "update", "resolve"]
-    assert heard(boss, "i-b") == []
-    assert heard(oncall) == ["trigger", "update", "resolve"]
+            put(store, rig.planner, ("a", "update"), ("a", "resolve"), ("b", "resolve"))
+            await rig.pass_time(5)
+    assert received(boss) == ["trigger", "update", "resolve"]
+    assert received(boss, "i-b") == []
+    assert received(oncall) == ["trigger", "update", "resolve"]
 
 
 async def test_the_heartbeat_is_withheld_while_the_only_destination_is_broken(tmp_path: Path) -> None:
-    oncall = Shy("oncall")
+    oncall = UnavailableDestination("oncall")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, config({"name": "oncall", "broken_after_seconds": 30}), Place("log"), oncall)
-        put(store, scene.planner, ("a", "trigger"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(36)
-            assert scene.dispatch.can_reach_nobody()
+        rig = DeliveryRig(store, config({"name": "oncall", "broken_after_seconds": 30}), FakeDestination("log"), oncall)
+        put(store, rig.planner, ("a", "trigger"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(36)
+            assert rig.dispatch.can_reach_nobody()
             oncall.open = True
-            await scene.pass_time(70)
-            assert not scene.dispatch.can_reach_nobody()
+            await rig.pass_time(70)
+            assert not rig.dispatch.can_reach_nobody()
 
 
-async def test_a_broken_pager_path_is_an_incident_told_to_the_others(tmp_path: Path) -> None:
-    """It opens when a page has not been taken for too long, is told everywhere but there, and closes when the destination works."""
+async def test_a_broken_destination_opens_an_incident_that_is_sent_to_the_others(tmp_path: Path) -> None:
+    """It opens when a page has been undelivered for too long, and closes when the destination works."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
-    log, oncall, chat = Place("log"), Shy("oncall"), Place("chat")
+    log, oncall, chat = FakeDestination("log"), UnavailableDestination("oncall"), FakeDestination("chat")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, log, oncall, chat)
-        put(store, scene.planner, ("a", "trigger"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(28)
+        rig = DeliveryRig(store, settings, log, oncall, chat)
+        put(store, rig.planner, ("a", "trigger"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(28)
             assert [one.category for one in store.open_incidents()] == ["availability"]
-            await scene.pass_time(8)
+            await rig.pass_time(8)
             (broken,) = [one for one in store.open_incidents() if one.category == "monitoring"]
             assert broken.scope == {"destination": "oncall"}
             assert "HTTP 503" in broken.summary
-            assert heard(chat, broken.id) == heard(log, broken.id) == ["trigger"]
-            row = next(one for one in scene.dispatch.view["destinations"] if one["name"] == "oncall")
+            assert received(chat, broken.id) == received(log, broken.id) == ["trigger"]
+            row = next(one for one in rig.dispatch.view["destinations"] if one["name"] == "oncall")
             assert row["broken"]
-            assert not scene.dispatch.can_reach_nobody()
+            assert not rig.dispatch.can_reach_nobody()
             assert row["page_waits_seconds"] > 30
             oncall.open = True
-            await scene.pass_time(70)
-    assert heard(chat, broken.id) == heard(log, broken.id) == ["trigger", "resolve"]
-    assert heard(oncall, broken.id) == []
-    assert heard(oncall) == ["trigger"]
+            await rig.pass_time(70)
+    assert received(chat, broken.id) == received(log, broken.id) == ["trigger", "resolve"]
+    assert received(oncall, broken.id) == []
+    assert received(oncall) == ["trigger"]
 
 
 @pytest.mark.slow
-async def test_a_broken_path_resolved_by_hand_opens_again_for_new_pages_only(tmp_path: Path) -> None:
-    """Whoever resolved it knows of the page that waits; one that is refused later is another matter."""
+async def test_a_broken_destination_resolved_by_hand_reopens_only_for_new_pages(tmp_path: Path) -> None:
+    """The operator knows about the waiting page, but not about one that is rejected later."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
-    oncall, chat = Shy("oncall"), Place("chat")
+    oncall, chat = UnavailableDestination("oncall"), FakeDestination("chat")
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, settings, Place("log"), oncall, chat)
-        put(store, scene.planner, ("a", "trigger"))
-        async with running(scene.outbox.run()):
-            await scene.pass_time(36)
+        rig = DeliveryRig(store, settings, FakeDestination("log"), oncall, chat)
+        put(store, rig.planner, ("a", "trigger"))
+        async with running(rig.outbox.run()):
+            await rig.pass_time(36)
             (broken,) = [one for one in store.open_incidents() if one.category == "monitoring"]
-            said = RecordedAction(
+            action = RecordedAction(
                 number=1,
                 after=0,
                 at=0.0,
                 action=OperatorAction(kind="resolve", by="ann", subject=broken.id, text="known"),
             )
-            event = replace(apply_to_stored_incident(broken, said), at=scene.clock.at)
-            over = replace(event.incident, closed_at=scene.clock.at)
-            told = scene.planner.plan(replace(event, incident=over))
+            event = replace(apply_to_stored_incident(broken, action), at=rig.clock.at)
+            over = replace(event.incident, closed_at=rig.clock.at)
+            sent = rig.planner.plan(replace(event, incident=over))
             store.apply(
-                Commit(cursor=0, received_at=0.0, incidents=((event.at, over),), notifications=told), scene.clock.at
+                Commit(cursor=0, received_at=0.0, incidents=((event.at, over),), notifications=sent), rig.clock.at
             )
-            await scene.pass_time(60)
+            await rig.pass_time(60)
             assert [one for one in store.open_incidents() if one.category == "monitoring"] == []
             oncall.open = True
-            await scene.pass_time(70)
+            await rig.pass_time(70)
             oncall.open = False
-            put(store, scene.planner, ("b", "trigger"))
-            store._db.execute("UPDATE outbox SET created_at = ? WHERE incident = 'i-b'", (scene.clock.at,))
-            await scene.pass_time(40)
+            put(store, rig.planner, ("b", "trigger"))
+            store._db.execute("UPDATE outbox SET created_at = ? WHERE incident = 'i-b'", (rig.clock.at,))
+            await rig.pass_time(40)
             (again,) = [one for one in store.open_incidents() if one.category == "monitoring"]
     assert again.id != broken.id
-    assert heard(chat, broken.id) == ["trigger", "resolve"]
-    assert heard(oncall, broken.id) == []
+    assert received(chat, broken.id) == ["trigger", "resolve"]
+    assert received(oncall, broken.id) == []
 
 
-async def test_whatever_is_added_twice_is_told_once(tmp_path: Path) -> None:
-    """Killed after any look and started again, second routes and escalations add nothing that is there."""
+async def test_fallbacks_and_escalations_are_not_duplicated_by_a_restart(tmp_path: Path) -> None:
     settings = config(
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 5, "broken_after_seconds": 8},
         {"name": "chat", "severities": ["ticket"]},
         {"name": "boss", "severities": ["ticket"]},
         escalations=[{"after_seconds": 12, "to": ["boss"]}],
     )
-    clock, chat, boss = HandClock(), Place("chat"), Place("boss")
-    for life in range(12):
+    clock, chat, boss = ManualClock(), FakeDestination("chat"), FakeDestination("boss")
+    for restart in range(12):
         with StateStore(tmp_path / "s") as store:
-            scene = Scene(store, settings, Place("log"), Shy("oncall"), chat, boss)
-            scene.clock.at = clock.at
-            if life == 0:
-                put(store, scene.planner, ("a", "trigger"))
-            async with running(scene.outbox.run()):
-                await scene.pass_time(2)
-            clock.at = scene.clock.at
+            rig = DeliveryRig(store, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat, boss)
+            rig.clock.at = clock.at
+            if restart == 0:
+                put(store, rig.planner, ("a", "trigger"))
+            async with running(rig.outbox.run()):
+                await rig.pass_time(2)
+            clock.at = rig.clock.at
     with StateStore(tmp_path / "s") as store:
         assert sum(one.category == "monitoring" for one in store.incidents()) == 1
-    assert heard(chat) == ["trigger"]
-    assert heard(boss) == ["trigger"]
+    assert received(chat) == ["trigger"]
+    assert received(boss) == ["trigger"]
 
 
 def routed(settings: CfaConfig, severity: Any, about: Incident) -> tuple[str, ...]:
@@ -256,7 +257,7 @@ def routed(settings: CfaConfig, severity: Any, about: Incident) -> tuple[str, ..
 
 
 def test_routes_choose_by_severity_scope_and_table() -> None:
-    """A destination hears what it wants of what is sent to it; a page that no route knows goes to all; the log hears everything."""
+    """A page that matches no route goes to every destination, and the log gets everything."""
     settings = config(
         {"name": "oncall"}, {"name": "storage"}, {"name": "board", "severities": ["ticket"]},
         routes=[
@@ -274,15 +275,15 @@ def test_routes_choose_by_severity_scope_and_table() -> None:
     assert routed(settings, "ticket", incident(category="durability")) == ("log", "board")
 
 
-def test_that_nobody_watches_any_more_is_told_to_everybody() -> None:
-    """Whatever they take otherwise, and wherever routes lead: no page can come then."""
+def test_a_loss_of_monitoring_is_sent_to_every_destination() -> None:
+    """Severities and routes do not apply, because no page could be sent in that state."""
     settings = config({"name": "oncall"}, {"name": "board"}, routes=[{"scope": {"zone": ["az1"]}, "to": ["board"]}])
     blind = incident(severity="ticket", category="monitoring", finding="monitoring_blind", scope={"region": "local"})
     assert routed(settings, "ticket", blind) == ("log", "oncall", "board")
 
 
-def test_whoever_heard_the_beginning_hears_the_end() -> None:
-    """When the scope grows into another route, that one is paged then, and both are told that it is over."""
+def test_every_destination_that_was_paged_gets_the_resolution() -> None:
+    """When the scope grows into another route, that route is paged too."""
     routes = Routes.from_config(
         config({"name": "a"}, {"name": "b"}).destinations,
         (Route(scope={"zone": ("az1",)}, to=("a",)), Route(scope={"region": ("*",)}, to=("b",))),
@@ -305,8 +306,8 @@ def waits(number: int, name: str, word: Any = "trigger", next_at: float = 0.0) -
     return PendingNotification(number=number, created_at=0.0, attempts=0, next_at=next_at, notification=about)
 
 
-def test_the_first_page_is_never_held_back_and_what_follows_comes_together() -> None:
-    """Grouping: a page after quiet goes at once, also right after an update; the next ones within the window go in one message."""
+def test_the_first_page_is_sent_at_once_and_later_ones_are_grouped() -> None:
+    """A page after a quiet time is not delayed, even directly after an update."""
     pace = Pacer(can_batch=True, group_seconds=30)
     update = pace.choose([waits(1, "z", "update")], (), 95.0)[0]
     pace.record_sent(update[0], 95.0)
@@ -319,19 +320,19 @@ def test_the_first_page_is_never_held_back_and_what_follows_comes_together() -> 
     assert [[one.number for one in batch] for batch in together] == [[3, 4, 5]]
 
 
-def test_what_is_over_the_limit_is_told_together_later() -> None:
-    """Two messages a minute: the rest waits and comes in one message, pages first, and nothing is missing."""
-    pace, told, now = Pacer(can_batch=True, most_per_minute=2), [], 0.0
+def test_messages_over_the_rate_limit_are_sent_together_later() -> None:
+    """The limit is two a minute. The rest arrives in one message, with pages first."""
+    pace, sent, now = Pacer(can_batch=True, most_per_minute=2), [], 0.0
     queue = [waits(number, f"n{number}", "update" if number % 2 else "trigger") for number in range(20)]
     while queue and now < 300:
         batches, wait = pace.choose(queue, (), now)
         for batch in batches:
             pace.record_sent(batch, now)
-            told.append((now, [one.number for one in batch]))
+            sent.append((now, [one.number for one in batch]))
             queue = [one for one in queue if one not in batch]
         now += max(0.1, wait)
-    assert len(told) <= 3
-    assert sorted(number for _, numbers in told for number in numbers) == list(range(20))
+    assert len(sent) <= 3
+    assert sorted(number for _, numbers in sent for number in numbers) == list(range(20))
 
 
 @pytest.mark.slow
@@ -346,7 +347,7 @@ def test_what_is_over_the_limit_is_told_together_later() -> None:
 def test_pacing_loses_nothing_and_keeps_the_order_of_an_incident(
     rows: list[tuple[int, Any, float]], gathers: bool, group: int, most: int | None
 ) -> None:
-    """Whatever arrives when: everything is sent once, each incident in order, never more messages in a minute than allowed."""
+    """For any arrival times, everything is sent once, in order, and within the rate limit."""
     pace = Pacer(can_batch=gathers, group_seconds=group if gathers else 0, most_per_minute=most)
     coming = sorted(
         ((at, waits(number, f"n{name}", word)) for number, (name, word, at) in enumerate(rows)),
@@ -374,8 +375,8 @@ def test_pacing_loses_nothing_and_keeps_the_order_of_an_incident(
         assert all(sum(at <= other < at + 60 for other in messages) <= most for at in messages)
 
 
-async def test_a_heartbeat_beats_only_while_somebody_judges(tmp_path: Path) -> None:
-    """Sent while fed, withheld while not, failed when refused; and as a watchdog alert for an Alertmanager."""
+async def test_the_heartbeat_is_withheld_while_the_engine_is_not_evaluating(tmp_path: Path) -> None:
+    """A rejected heartbeat counts as failed. Alertmanager gets it as a watchdog alert."""
     receiver, alive = Receiver(), [True]
     pings: list[bytes] = []
 
@@ -409,14 +410,14 @@ async def test_a_heartbeat_beats_only_while_somebody_judges(tmp_path: Path) -> N
 
 
 async def test_time_to_page_is_measured_from_the_first_failure(tmp_path: Path) -> None:
-    """By destination, and once for the first beside the log; the status has it from the store."""
+    """It is measured for each destination, and once for the first one other than the log."""
     with StateStore(tmp_path / "s") as store:
-        scene = Scene(store, config({"name": "hook"}), Place("log"), Place("hook"))
-        put(store, scene.planner, ("a", "trigger"))
-        scene.clock.at = EPOCH + 0.5  # the first failure was 1.5 s before the opening
-        async with running(scene.outbox.run()):
+        rig = DeliveryRig(store, config({"name": "hook"}), FakeDestination("log"), FakeDestination("hook"))
+        put(store, rig.planner, ("a", "trigger"))
+        rig.clock.at = EPOCH + 0.5  # the first failure was 1.5 s before the opening
+        async with running(rig.outbox.run()):
             await eventually(lambda: not store.pending_counts())
-        histograms = scene.outbox.time_to_page.histograms()
+        histograms = rig.outbox.time_to_page.histograms()
         assert set(histograms) == {"log", "hook", "first"}
         assert dict(histograms["first"][0])["2"] == 1.0
         assert histograms["first"][1] == 2.0
@@ -425,8 +426,8 @@ async def test_time_to_page_is_measured_from_the_first_failure(tmp_path: Path) -
         }  # fmt: skip
 
 
-def test_the_summary_is_by_nearest_rank() -> None:
-    """Of a hundred, the 50th and the 95th; of none, nothing is claimed."""
+def test_percentiles_of_the_time_to_page_use_the_nearest_rank() -> None:
+    """Without samples there are none."""
     found = summary(float(n) for n in range(1, 101))
     assert (found["p50_seconds"], found["p95_seconds"], found["most_seconds"]) == (50.0, 95.0, 100.0)
     assert summary(())["p50_seconds"] is None
@@ -435,8 +436,8 @@ def test_the_summary_is_by_nearest_rank() -> None:
     assert times.histograms()["hook"][0][-1] == ("+Inf", 1.0)
 
 
-def test_a_silent_fleet_of_canaries_is_no_destination() -> None:
-    """The monitoring's own incident of no destination is the judgement's: the watch over deliveries neither reads nor ends it."""
+def test_the_delivery_watchdog_ignores_the_incident_about_silent_canaries() -> None:
+    """That incident belongs to the evaluator, so the watchdog neither reads nor closes it."""
     blind = Incident(
         id="i-1-region-local-monitoring",
         severity="ticket",

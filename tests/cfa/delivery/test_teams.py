@@ -40,7 +40,7 @@ def opened(scope, signal=AlarmSignal.TICKET, **details):
     return open_incident(Detection(signal, "reason", MONDAY, internal_problem_details(scope, MONDAY, "") | details))[-1]
 
 
-def told(messages):
+def recipients(messages):
     return {each.destination for each in messages} - {"log"}
 
 
@@ -50,37 +50,37 @@ def test_an_acknowledgement_stops_only_the_escalation_of_its_team():
     page = story.to(WEB)[0]
     story.act("acknowledge", page.incident.id, services=page.services)
     story.run(70, down("db", "blog"))
-    assert told(story.sent) == {OPS, WEB, BOSS}
+    assert recipients(story.sent) == {OPS, WEB, BOSS}
 
 
 @pytest.mark.parametrize("scope", [{"service": "db"}, {"table": "db/canary"}])
 def test_a_page_without_checks_escalates_by_its_service_at_night(scope):
     plans = planner()
-    assert told(plans.plan(opened(scope, AlarmSignal.PAGE, category="availability"))) == {OPS}
-    assert told(plans.plan_due(MONDAY + 60, MONDAY + 60)) == {BOSS}
+    assert recipients(plans.plan(opened(scope, AlarmSignal.PAGE, category="availability"))) == {OPS}
+    assert recipients(plans.plan_due(MONDAY + 60, MONDAY + 60)) == {BOSS}
 
 
 def test_a_service_without_a_destination_warns_and_pages_the_owning_teams():
     story = Story(SERVICES, teams=TEAMS | {"spare": team("spare")}, notify={"log": "/pages.log"})
     story.run(100, down("stray"))
-    assert told(story.sent) == {OPS, WEB}
+    assert recipients(story.sent) == {OPS, WEB}
     (warning,) = story.config.origin.warnings
     assert "stray has no destination" in warning
 
 
 def test_a_ticket_waits_for_the_hours_and_its_end_does_not():
     plans, event, nine = planner(), opened({"trouble": "backup_failed"}), MONDAY + 7 * HOUR
-    assert told(plans.plan(event)) == {WEB}
+    assert recipients(plans.plan(event)) == {WEB}
     assert not plans.plan_due(nine - 1, nine - 1)
-    assert told(plans.plan_due(nine, nine)) == {OPS}
-    assert told(plans.plan(close_incident(event.incident, nine + 12 * HOUR, "trouble_over"))) == {OPS, WEB}
+    assert recipients(plans.plan_due(nine, nine)) == {OPS}
+    assert recipients(plans.plan(close_incident(event.incident, nine + 12 * HOUR, "trouble_over"))) == {OPS, WEB}
 
 
-def test_blindness_and_what_is_already_over_do_not_wait():
+def test_a_loss_of_monitoring_and_finished_outages_do_not_wait_for_the_hours():
     for event in (opened({"region": "local"}, finding="monitoring_blind"), opened({"trouble": "state_lost"})):
-        assert told(planner().plan(event)) == {OPS, WEB}
+        assert recipients(planner().plan(event)) == {OPS, WEB}
     late = replace(opened({"service": "db"}, category="availability").incident, reason="learned_late")
-    assert told(planner().plan(close_incident(late, MONDAY, "learned_late"))) == {OPS}
+    assert recipients(planner().plan(close_incident(late, MONDAY, "learned_late"))) == {OPS}
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_blindness_and_what_is_already_over_do_not_wait():
         ("23:00-24:00", [23]),
     ],
 )
-def test_hours_as_people_type_them(hours, on_monday):
+def test_hours_are_parsed_as_people_type_them(hours, on_monday):
     assert [hour for hour in range(24) if is_within(hours, MONDAY + hour * HOUR, "UTC")] == on_monday
 
 

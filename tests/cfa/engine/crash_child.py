@@ -7,7 +7,7 @@ from pathlib import Path
 from cfa import process as server
 from cfa.config import CfaConfig, Destination
 from cfa.engine import engine
-from tests.cfa.shell_world import ScriptedJudgement
+from tests.cfa.shell_world import ScriptedEvaluator
 
 if __name__ == "__main__":
     data_dir, port, collector, webhook = sys.argv[1:]
@@ -20,4 +20,4 @@ if __name__ == "__main__":
         data_dir=Path(data_dir),
         destinations=(Destination(kind="webhook", url=webhook),),
     )
-    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement)))
+    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedEvaluator)))

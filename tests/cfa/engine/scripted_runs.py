@@ -6,7 +6,7 @@ from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.shell_world import ScriptedJudgement, entry
+from tests.cfa.shell_world import ScriptedEvaluator, entry
 
 CONFIG = CfaConfig()
 TIMELINE = [
@@ -35,22 +35,22 @@ class Killed(BaseException):
 
 
 class ListFeed:
-    """A feed in memory that ends the life of its reader when it is used up."""
+    """A feed in memory that kills its reader after the last entry."""
 
     def __init__(self, entries: list[FeedEntry], *, batch: int = 3) -> None:
         self.entries, self.batch = entries, batch
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """What comes after the cursor."""
+        """Return the entries after the cursor."""
         found = [one for one in self.entries if one.cursor > after][: self.batch]
         if not found:
             raise Killed
         return found
 
 
-async def live_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine:
-    """One life of an engine, ended without any farewell."""
-    engine = await Engine.open(CONFIG, store, feed, ScriptedJudgement, ("log",))
+async def run_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine:
+    """Run an engine until it is killed, without a final snapshot."""
+    engine = await Engine.open(CONFIG, store, feed, ScriptedEvaluator, ("log",))
     for name, value in changes.items():
         setattr(engine, name, value)
     try:
@@ -60,5 +60,5 @@ async def live_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine
     raise AssertionError("the feed ends every life")
 
 
-def told(store: StateStore) -> list[tuple[str, str, int]]:
+def stored_messages(store: StateStore) -> list[tuple[str, str, int]]:
     return [(page["incident"], page["event"], page["n"]) for page in reversed(store.pages(0.0))]

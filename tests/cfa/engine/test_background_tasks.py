@@ -14,50 +14,49 @@ from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluat
 from cfa.engine.background import BackgroundTasks
 from cfa.incidents.actions import RESOLVED
 from tests.cfa.process_support import config_for, get
-from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
+from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedEvaluator, entry, eventually, running, serving
 
 
-class Times:
-    """A clock that sleeping moves."""
+class SleepingClock:
+    """A clock that advances when somebody sleeps."""
 
     def __init__(self) -> None:
         self.now = 1000.0
         self.slept: list[float] = []
 
     async def sleep(self, seconds: float) -> None:
-        """Takes no time."""
+        """Advance the clock without waiting."""
         self.slept.append(seconds)
         self.now += seconds
 
 
-async def test_a_task_that_raises_is_begun_again_later_each_time() -> None:
-    """The waits double from one second to a minute, and begin anew when the task was well for ten minutes."""
-    times, lives = Times(), 0
+async def test_a_task_that_raises_is_restarted_with_growing_delays() -> None:
+    """The delay doubles from one second to a minute, and resets after ten healthy minutes."""
+    times, starts = SleepingClock(), 0
     background = BackgroundTasks(lambda: times.now, times.sleep)
 
     async def work() -> None:
-        nonlocal lives
-        lives += 1
-        if lives == 9:
+        nonlocal starts
+        starts += 1
+        if starts == 9:
             times.now += HEALTHY_AFTER_SECONDS + 1
-        if lives <= 9:
+        if starts <= 9:
             raise KeyError("destination")
 
     await background.supervise("dispatch", work)
     assert times.slept == [1, 2, 4, 8, 16, 32, 60, 60, 1]
-    (told,) = background.view()
-    assert (told["name"], told["failures"], told["error"]) == ("dispatch", 9, "KeyError: 'destination'")
+    (status,) = background.view()
+    assert (status["name"], status["failures"], status["error"]) == ("dispatch", 9, "KeyError: 'destination'")
 
 
-async def test_cancelling_ends_a_task_for_good() -> None:
-    """A stop is no failure."""
+async def test_a_cancelled_task_is_not_restarted() -> None:
     background = BackgroundTasks()
     async with running(background.supervise("sleeper", lambda: asyncio.sleep(60))):
         await asyncio.sleep(0)
     assert background.view() == []
 
 
-def test_a_failing_task_has_one_ticket_until_it_has_been_well_for_ten_minutes() -> None:
+def test_a_failing_task_has_one_ticket_until_it_has_run_for_ten_minutes() -> None:
     """It opens with the first failure, is not repeated, and ends by itself."""
     task = TaskStatus(name="dispatch", began_at=0.0).with_failure("KeyError: 'destination'", 100.0)
     (opened,) = evaluate({"dispatch": task}, [], 101.0)
@@ -70,8 +69,7 @@ def test_a_failing_task_has_one_ticket_until_it_has_been_well_for_ten_minutes() 
     assert closed.incident.state == "closed"
 
 
-def test_a_ticket_that_was_resolved_by_hand_comes_back_with_the_next_failure_only() -> None:
-    """Whoever said that it is well is believed until it fails again."""
+def test_a_ticket_resolved_by_hand_reopens_only_at_the_next_failure() -> None:
     task = TaskStatus(name="dispatch", began_at=0.0).with_failure("KeyError", 100.0)
     ticket = evaluate({"dispatch": task}, [], 101.0)[0].incident
     resolved = replace(ticket, state="closed", closed_at=150.0, closed_reason=RESOLVED)
@@ -79,10 +77,8 @@ def test_a_ticket_that_was_resolved_by_hand_comes_back_with_the_next_failure_onl
     assert len(evaluate({"dispatch": task.with_failure("KeyError", 160.0)}, [resolved], 161.0)) == 1
 
 
-async def test_pages_go_out_while_a_task_beside_the_judging_fails(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The watch over deliveries raises at every look; the judgement judges, pages, and says what is broken."""
+async def test_pages_are_sent_while_a_background_task_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The delivery watchdog raises every time, and the engine reports that too."""
 
     async def look(_: DeliveryMonitor) -> None:
         raise KeyError("destination")
@@ -93,14 +89,14 @@ async def test_pages_go_out_while_a_task_beside_the_judging_fails(
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", url=f"{hook_url}/hook"))
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))) as judging:
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))) as engine_task:
             await ready.wait()
             collector.append(entry(1))
             log = tmp_path / "pages.log"
             await eventually(lambda: log.exists() and "task dispatch" in log.read_text())
             collector.append(entry(2, "trigger", "one"))
             await eventually(lambda: receiver.got)
-            assert not judging.done()
+            assert not engine_task.done()
             (task,) = (await get(config, "/v1/status"))[1]["tasks"]
             tickets = (await get(config, "/v1/incidents?state=open"))[1]["incidents"]
             metrics = (await get(config, "/metrics"))[1]
@@ -109,8 +105,8 @@ async def test_pages_go_out_while_a_task_beside_the_judging_fails(
     assert 'cfa_task_ill{task="dispatch"} 1.0' in metrics
 
 
-async def test_a_courier_that_fails_holds_up_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What goes to one destination cannot be read; the other has its page."""
+async def test_a_failing_delivery_worker_delays_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """One destination's notifications cannot be read, and the other still gets its page."""
     carry = Outbox._run_worker
 
     async def breaks(outbox: Outbox, destination: Destination) -> None:
@@ -124,7 +120,7 @@ async def test_a_courier_that_fails_holds_up_no_other(tmp_path: Path, monkeypatc
         places = [Destination(kind="webhook", url=f"{hook_url}/{name}") for name in ("one", "two")]
         config = config_for(tmp_path, feed_url, *places)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
             await ready.wait()
             collector.append(entry(1), entry(2, "trigger", "one"))
             await eventually(lambda: receiver.got)

@@ -24,8 +24,8 @@ HANGS = (7 * HOUR, 7 * HOUR + 600)
 """The name servers of az2 do not answer its canary."""
 
 
-def by_their_clock(second: int) -> int:
-    """What the machines take the moment for."""
+def machine_time(second: int) -> int:
+    """Return what the machines' clocks show at this moment."""
     return int(START) + second + sum(step for at, step in STEPS if second >= at)
 
 
@@ -39,17 +39,19 @@ def is_restarting(second: int, number: int) -> bool:
 
 
 def day() -> Iterator[FeedEntry]:
-    """What three hosts tell, one in each zone."""
+    """Return a day's entries from three hosts, one in each zone."""
     for second in range(0, DAY, EVERY):
-        at = by_their_clock(second)
+        at = machine_time(second)
         for number, zone in enumerate(ZONES):
             if is_restarting(second, number):
                 continue
             host = f"{zone}-canary-1"
-            asked = [series(host, "shop", check, ZONES[(second // EVERY + number) % 3]) for check in ("home", "orders")]
+            probed = [
+                series(host, "shop", check, ZONES[(second // EVERY + number) % 3]) for check in ("home", "orders")
+            ]
             hangs = zone == "az2" and HANGS[0] <= second < HANGS[1]
             readings = []
-            for one in asked:
+            for one in probed:
                 if not is_down(second) and not hangs:
                     readings.append(Reading(series=one, at=at, counts={Outcome.SUCCESS: 1}))
                     continue
@@ -76,9 +78,9 @@ def day() -> Iterator[FeedEntry]:
 
 @pytest.mark.proof(part="alerts")
 def test_each_outage_of_a_day_is_one_page_and_nothing_else_is() -> None:
-    """Whatever clocks, name servers and restarts do meanwhile; and people hear of each end."""
-    judgement = Evaluator(CfaConfig())
-    events = (event for entry in day() for event in judgement.step(entry))
-    told = [(kind, event.incident.scope) for event, kind in messages(events) if kind in ("trigger", "resolve")]
+    """Clock jumps, name servers and restarts change nothing, and each outage is resolved."""
+    evaluator = Evaluator(CfaConfig())
+    events = (event for entry in day() for event in evaluator.step(entry))
+    sent = [(kind, event.incident.scope) for event, kind in messages(events) if kind in ("trigger", "resolve")]
     shop = {"service": "shop"}
-    assert told == len(OUTAGES) * [("trigger", shop), ("resolve", shop)]
+    assert sent == len(OUTAGES) * [("trigger", shop), ("resolve", shop)]

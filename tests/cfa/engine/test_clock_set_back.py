@@ -45,28 +45,26 @@ def moved(entry: FeedEntry, seconds: float) -> FeedEntry:
 
 @pytest.mark.slow
 def test_an_outage_after_the_clock_was_set_back_pages_as_soon_as_any_other() -> None:
-    """The time that was wrong is not waited for."""
-    judgement = Evaluator(CfaConfig())
+    evaluator = Evaluator(CfaConfig())
     entries = corrected(region(fails_from=12).run(20), after=8)
-    pages = [event.at - START for entry in entries for event in judgement.step(entry) if event.event == "paged"]
+    pages = [event.at - START for entry in entries for event in evaluator.step(entry) if event.event == "paged"]
     assert pages == [pytest.approx(15, abs=2)]
 
 
 @pytest.mark.slow
 def test_an_outage_in_which_the_clock_is_set_back_is_one_incident() -> None:
-    """It is paged once, and over when it is over."""
-    judgement = Evaluator(CfaConfig())
+    evaluator = Evaluator(CfaConfig())
     entries = corrected(region(fails_from=8).run(50), after=18)
     planner = Planner(("log",), "local")
-    told = [sent.notify for entry in entries for event in judgement.step(entry) for sent in planner.plan(event)]
-    assert [notify for notify in told if notify in ("trigger", "resolve")] == ["trigger", "resolve"]
-    (incident,) = judgement.incidents()
+    kinds = [sent.notify for entry in entries for event in evaluator.step(entry) for sent in planner.plan(event)]
+    assert [notify for notify in kinds if notify in ("trigger", "resolve")] == ["trigger", "resolve"]
+    (incident,) = evaluator.incidents()
     assert START + 7 < incident.opened_at < (incident.closed_at or 0) < START + 50
 
 
 @pytest.mark.parametrize("seconds", [7, 600, 3600, 100_000])
 def test_windows_keep_their_counts_when_the_clock_is_set_back(seconds: int) -> None:
-    """What was counted leaves them as late as it would have: a bucket earlier at most."""
+    """Counts expire at most one bucket early."""
     windows, one = RollingWindows(), np.ones((1, 2, 3), np.int64)
     windows.advance(START)
     windows.add(START, one)
@@ -78,8 +76,8 @@ def test_windows_keep_their_counts_when_the_clock_is_set_back(seconds: int) -> N
 
 
 @pytest.mark.slow
-def test_a_clock_that_is_set_forward_silences_no_canary() -> None:
-    """An hour is gone in which nobody was heard, because it never was: nobody is told of anything."""
+def test_a_clock_that_is_set_forward_does_not_report_canaries_as_silent() -> None:
+    """The skipped hour never happened, so nothing is sent."""
     entries = (moved(one, AHEAD) if one.received_at >= START + 20 else one for one in World().run(60))
-    judgement = Evaluator(CfaConfig())
-    assert [event for entry in entries for event in judgement.step(entry)] == []
+    evaluator = Evaluator(CfaConfig())
+    assert [event for entry in entries for event in evaluator.step(entry)] == []

@@ -24,18 +24,18 @@ from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
-from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, live_once, told
+from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, run_once, stored_messages
 from tests.cfa.shell_world import (
     FakeCollector,
     Receiver,
-    ScriptedJudgement,
+    ScriptedEvaluator,
     entry,
     eventually,
     serving,
 )
 from tests.ports import free_port
 
-TOLD = [
+EXPECTED_MESSAGES = [
     ("i-one", "trigger", 1),
     ("i-one", "update", 1),
     ("i-two", "trigger", 1),
@@ -45,11 +45,11 @@ TOLD = [
 ]
 
 
-async def test_entries_become_incidents_and_notices_in_order(tmp_path: Path) -> None:
+async def test_entries_become_incidents_and_notifications_in_order(tmp_path: Path) -> None:
     """Pages are in the outbox once each, in the order of their events, and tickets are not among the pages."""
     with StateStore(tmp_path / "s") as store:
-        engine = await live_once(store, ListFeed(TIMELINE))
-        assert told(store) == TOLD
+        engine = await run_once(store, ListFeed(TIMELINE))
+        assert stored_messages(store) == EXPECTED_MESSAGES
         assert engine.cursor == len(TIMELINE)
         assert {one.id: one.state for one in store.incidents()} == dict.fromkeys(
             ("i-one", "i-two", "i-three"), "closed"
@@ -64,15 +64,15 @@ def _never() -> bool:
     return False
 
 
-class MortalStore(StateStore):
-    """Dies at its n-th commit, just before or just after it is durable; dead things write nothing."""
+class CrashingStore(StateStore):
+    """Crashes just before or after its n-th commit, and writes nothing afterwards."""
 
     def __init__(self, path: Path, commits: int, *, late: bool) -> None:
         super().__init__(path)
         self.commits, self.late, self.dead = commits, late, False
 
     def apply(self, commit: Commit, now: float) -> int:
-        """Writes, or dies."""
+        """Write, or crash."""
         if self.dead:
             raise Killed
         self.commits -= 1
@@ -88,41 +88,41 @@ class MortalStore(StateStore):
 @settings(deadline=None, max_examples=60)
 @given(st.lists(st.tuples(st.integers(1, 4), st.integers(1, 6), st.booleans(), st.booleans()), max_size=6))
 def test_a_crash_between_any_two_steps_neither_repeats_nor_loses_a_page(
-    lives: list[tuple[int, int, bool, bool]],
+    runs: list[tuple[int, int, bool, bool]],
 ) -> None:
-    """Whatever the batches, whichever commit a life ends at and whether snapshots were saved, every page exists exactly once."""
+    """This holds for any batches, a crash at any commit, and with or without snapshots."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "s"
-        for batch, commits, late, saves in lives:
-            with MortalStore(path, commits, late=late) as store:
-                asyncio.run(live_once(store, ListFeed(TIMELINE, batch=batch), _snapshot_due=[_never, _always][saves]))
+        for batch, commits, late, saves in runs:
+            with CrashingStore(path, commits, late=late) as store:
+                asyncio.run(run_once(store, ListFeed(TIMELINE, batch=batch), _snapshot_due=[_never, _always][saves]))
         with StateStore(path) as store:
-            asyncio.run(live_once(store, ListFeed(TIMELINE)))
-            assert told(store) == TOLD
+            asyncio.run(run_once(store, ListFeed(TIMELINE)))
+            assert stored_messages(store) == EXPECTED_MESSAGES
 
 
-async def test_a_batch_that_was_not_committed_is_judged_again(tmp_path: Path) -> None:
-    """Cancelled between judging and committing, the engine saves no snapshot that would hide the events."""
+async def test_a_batch_that_was_not_committed_is_evaluated_again(tmp_path: Path) -> None:
+    """An engine cancelled between evaluating and committing saves no snapshot that would hide the events."""
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedJudgement, ("log",))
+        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
         engine._save = _cancelled  # type: ignore[method-assign]
         with pytest.raises(asyncio.CancelledError):
             await engine.run()
         del engine
         assert store.snapshots() == []
-        await live_once(store, ListFeed(TIMELINE))
-        assert told(store) == TOLD
+        await run_once(store, ListFeed(TIMELINE))
+        assert stored_messages(store) == EXPECTED_MESSAGES
 
 
 async def _cancelled(*_: object, **__: object) -> None:
     raise asyncio.CancelledError
 
 
-async def test_a_farewell_snapshot_makes_the_next_start_immediate(tmp_path: Path) -> None:
+async def test_a_snapshot_at_shutdown_avoids_a_replay(tmp_path: Path) -> None:
     """After an orderly end nothing is replayed, and answered cells are still known."""
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed(TIMELINE))
-        second = await live_once(store, ListFeed(TIMELINE))
+        await run_once(store, ListFeed(TIMELINE))
+        second = await run_once(store, ListFeed(TIMELINE))
         assert second.entries_evaluated == 0
         assert second.responding_cells == {("az1", "standard", "write", "fresh")}
 
@@ -130,16 +130,16 @@ async def test_a_farewell_snapshot_makes_the_next_start_immediate(tmp_path: Path
 async def test_a_damaged_snapshot_falls_back_to_the_one_before(tmp_path: Path) -> None:
     """A snapshot that cannot be read costs a replay, not a start."""
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed(TIMELINE[:4]))
-        await live_once(store, ListFeed(TIMELINE[:6]))
+        await run_once(store, ListFeed(TIMELINE[:4]))
+        await run_once(store, ListFeed(TIMELINE[:6]))
         store._db.execute("UPDATE snapshots SET judgement = x'ff' WHERE number = (SELECT MAX(number) FROM snapshots)")
-        engine = await live_once(store, ListFeed(TIMELINE))
+        engine = await run_once(store, ListFeed(TIMELINE))
         assert engine.cursor == len(TIMELINE)
-        assert told(store) == TOLD
+        assert stored_messages(store) == EXPECTED_MESSAGES
 
 
-async def test_a_gap_is_jumped_and_counted(tmp_path: Path) -> None:
-    """When the collector no longer has our cursor, the judgement goes on from the oldest entry."""
+async def test_a_gap_in_the_feed_is_skipped_and_counted(tmp_path: Path) -> None:
+    """When the collector no longer has our cursor, evaluation continues from its oldest entry."""
 
     class Gapped(ListFeed):
         async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
@@ -148,44 +148,44 @@ async def test_a_gap_is_jumped_and_counted(tmp_path: Path) -> None:
             return await super().read(after, limit=limit, wait_seconds=wait_seconds)
 
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed(TIMELINE[:1]))
-        engine = await live_once(store, Gapped([one for one in TIMELINE if one.cursor in (5, 6, 9, 10, 11)]))
+        await run_once(store, ListFeed(TIMELINE[:1]))
+        engine = await run_once(store, Gapped([one for one in TIMELINE if one.cursor in (5, 6, 9, 10, 11)]))
         assert (engine.feed_gaps, engine.cursor) == (1, 11)
 
 
-async def test_another_ledger_is_read_from_its_beginning(tmp_path: Path) -> None:
-    """When the collector's folder was deleted, its cursors start again and so do we, and a kill then loses nothing either."""
+async def test_a_new_ledger_is_read_from_its_beginning(tmp_path: Path) -> None:
+    """Its cursors start again after the collector's folder was deleted. A kill at that point loses nothing."""
 
-    class Reborn(ListFeed):
+    class RecreatedFeed(ListFeed):
         async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
             if after > self.entries[-1].cursor:
                 raise FeedGap(1)
             return await super().read(after, limit=limit, wait_seconds=wait_seconds)
 
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed([entry(900), entry(901, "trigger", "one")]))
-        engine = await live_once(store, Reborn([entry(1), entry(2, "resolve", "one")]), _snapshot_due=_never)
+        await run_once(store, ListFeed([entry(900), entry(901, "trigger", "one")]))
+        engine = await run_once(store, RecreatedFeed([entry(1), entry(2, "resolve", "one")]), _snapshot_due=_never)
         assert (engine.feed_gaps, engine.cursor) == (1, 2)
-        assert told(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
+        assert stored_messages(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
         assert store.committed_cursor() == 2
 
 
-async def test_incidents_that_the_judgement_lost_are_ended_and_told(tmp_path: Path) -> None:
-    """With every snapshot lost and the feed cut, an open page is resolved instead of burning forever."""
+async def test_incidents_that_the_evaluator_has_lost_are_closed_and_announced(tmp_path: Path) -> None:
+    """Otherwise a page would stay open forever once all snapshots and the feed are lost."""
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed(TIMELINE[:2]))
+        await run_once(store, ListFeed(TIMELINE[:2]))
         store._db.execute("DELETE FROM snapshots")
-        await live_once(store, ListFeed([entry(20)]))
-        assert told(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
+        await run_once(store, ListFeed([entry(20)]))
+        assert stored_messages(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
         ended = store.incident("i-one")
         assert ended is not None
         assert (ended.state, ended.closed_reason) == ("closed", STATE_LOST)
 
 
-async def test_silence_is_told_every_second_and_the_clock_goes_on(
+async def test_the_evaluator_ticks_every_second_while_the_collector_is_down(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """While the collector is down the judgement is ticked on the collector's clock, and feeding resumes by itself."""
+    """It uses the collector's clock, and reading resumes by itself."""
     monkeypatch.setattr(engine_module, "TICK_SECONDS", 0.02)
     monkeypatch.setattr(engine_module, "MAX_BACKOFF_SECONDS", 0.1)
     collector = FakeCollector()
@@ -193,9 +193,9 @@ async def test_silence_is_told_every_second_and_the_clock_goes_on(
         async with serving(collector.application()) as url:
             port = int(url.rsplit(":", 1)[1])
             client = CollectorClient(url)
-            engine = await Engine.open(CONFIG, store, client, ScriptedJudgement, ("log",))
-            judge = engine.evaluator
-            assert isinstance(judge, ScriptedJudgement)
+            engine = await Engine.open(CONFIG, store, client, ScriptedEvaluator, ("log",))
+            evaluator = engine.evaluator
+            assert isinstance(evaluator, ScriptedEvaluator)
             task = asyncio.create_task(engine.run())
             collector.append(entry(1))
             await eventually(lambda: engine.cursor == 1)
@@ -203,10 +203,10 @@ async def test_silence_is_told_every_second_and_the_clock_goes_on(
         (away,) = engine.feeds
         assert (away.ok, away.error) == (False, engine.feed_error)
         assert away.since is not None
-        ticks = len(judge.ticks)
-        await eventually(lambda: len(judge.ticks) > ticks + 3)
-        assert judge.ticks == sorted(judge.ticks)
-        assert abs(judge.ticks[-1] - entry(1).received_at) < 60
+        ticks = len(evaluator.ticks)
+        await eventually(lambda: len(evaluator.ticks) > ticks + 3)
+        assert evaluator.ticks == sorted(evaluator.ticks)
+        assert abs(evaluator.ticks[-1] - entry(1).received_at) < 60
         async with serving(collector.application(), port):
             collector.append(entry(2))
             await eventually(lambda: engine.cursor == 2 and engine.feed_error is None)
@@ -215,8 +215,8 @@ async def test_silence_is_told_every_second_and_the_clock_goes_on(
         await client.close()
 
 
-async def test_a_feed_that_is_not_one_is_an_outage_and_not_a_crash() -> None:
-    """Wrong JSON, a refusal and a missing cursor are all told as 'unavailable' with the reason."""
+async def test_an_invalid_feed_is_reported_as_unavailable() -> None:
+    """The cases are invalid JSON, a rejection and a missing cursor."""
     collector = FakeCollector(token="secret")
     async with serving(collector.application()) as url:
         client = CollectorClient(url)
@@ -236,8 +236,7 @@ async def test_a_feed_with_a_token_file_is_read(tmp_path: Path) -> None:
         await client.close()
 
 
-def test_only_an_answer_counts_as_answered() -> None:
-    """A refused connection is no answer, a throttle is one."""
+def test_a_throttle_counts_as_answered_and_a_refused_connection_does_not() -> None:
     one = entry(1)
     series = one.readings[0].series
 
@@ -251,8 +250,8 @@ def test_only_an_answer_counts_as_answered() -> None:
     assert cells(Outcome.UNREACHABLE) == 1, "a service that is down from the start must not keep the engine from ready"
 
 
-def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_others() -> None:
-    """An operation that is asked seldom is not waited for, and an attempt that confirms another host's failure is in no cell."""
+def test_readiness_waits_only_for_cells_that_are_probed_every_second() -> None:
+    """Rare operations and confirmation probes do not count."""
     one = entry(1)
     series = one.readings[0].series
     confirming = dataclasses.replace(one.readings[0], series=dataclasses.replace(series, level=Level.CONFIRM))
@@ -270,34 +269,34 @@ def test_readiness_does_not_wait_for_a_forbidden_ping(reason, counts):
 
 
 @pytest.mark.slow
-async def test_kill_minus_nine_at_any_moment_neither_repeats_nor_loses_a_page(tmp_path: Path) -> None:
-    """A real process, killed again and again while pages flow, has told each of them in order and planned each once."""
+async def test_kill_9_at_any_moment_neither_repeats_nor_loses_a_page(tmp_path: Path) -> None:
+    """A real process is killed repeatedly while it sends pages."""
     collector, receiver, chance = FakeCollector(), Receiver(), random.Random(7)
     rounds = 12
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         port = str(free_port("127.77.7.1"))
         command = [sys.executable, "-m", "tests.cfa.engine.crash_child", str(tmp_path), port, feed_url, hook_url]
         cursor = 0
-        for life in range(4):
+        for run in range(4):
             child = await asyncio.create_subprocess_exec(*command, cwd=Path(__file__).parents[3])
             seen = len(receiver.got)
             for number in range(rounds):
                 for word in ("trigger", "update", "resolve"):
                     cursor += 1
-                    collector.append(entry(cursor, word, f"{life}-{number}"))
+                    collector.append(entry(cursor, word, f"{run}-{number}"))
                 await asyncio.sleep(0.01)
             await eventually(_more_than(receiver, seen + chance.randrange(1, 3 * rounds - 4)), 20)
-            if life == 3:
+            if run == 3:
                 await eventually(lambda: len({one["notice"] for one in receiver.got}) == 3 * 4 * rounds, 20)
             os.kill(child.pid, signal.SIGKILL)
             await child.wait()
     with StateStore(tmp_path / "cfa.sqlite") as store:
         pages = [page for page in store.pages(0.0) if page["destination"] == "webhook"]
     assert len(pages) == len({(page["incident"], page["event"], page["n"]) for page in pages}) == 3 * 4 * rounds
-    for life in range(4):
+    for run in range(4):
         for number in range(rounds):
-            heard = [one["notify"] for one in receiver.got if one["incident"]["id"] == f"i-{life}-{number}"]
-            assert list(dict.fromkeys(heard)) == ["trigger", "update", "resolve"]
+            received = [one["notify"] for one in receiver.got if one["incident"]["id"] == f"i-{run}-{number}"]
+            assert list(dict.fromkeys(received)) == ["trigger", "update", "resolve"]
     repeated = len(receiver.got) - len({one["notice"] for one in receiver.got})
     assert repeated <= 4 * 8  # only what was in flight at a kill, and with the same idempotency key
 
@@ -309,20 +308,20 @@ def _more_than(receiver: Receiver, number: int) -> Callable[[], bool]:
 async def test_the_state_of_an_incident_never_goes_back_during_a_replay(tmp_path: Path) -> None:
     """Replayed older states do not overwrite the newest one."""
     with StateStore(tmp_path / "s") as store:
-        await live_once(store, ListFeed(TIMELINE))
+        await run_once(store, ListFeed(TIMELINE))
         store._db.execute("DELETE FROM snapshots")
-        engine = await live_once(store, ListFeed(TIMELINE[:4]))
+        engine = await run_once(store, ListFeed(TIMELINE[:4]))
         assert [one.state for one in engine.evaluator.incidents()] == ["open"]
-        assert (store.open_incidents(), told(store)) == ([], TOLD)
+        assert (store.open_incidents(), stored_messages(store)) == ([], EXPECTED_MESSAGES)
 
 
 async def test_a_full_disk_is_named_and_loses_no_page(tmp_path: Path) -> None:
     """The engine blames its own disk, not the collector, and pages when there is room."""
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedJudgement, ("log",))
+        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
         with mock.patch.object(store, "apply", side_effect=sqlite3.OperationalError("database or disk is full")):
-            life = asyncio.ensure_future(engine.run())
+            run = asyncio.ensure_future(engine.run())
             await eventually(lambda: "disk is full" in (engine.feed_error or ""))
         with pytest.raises(Killed):
-            await life
-        assert (told(store), engine.feed_error) == (TOLD, None)
+            await run
+        assert (stored_messages(store), engine.feed_error) == (EXPECTED_MESSAGES, None)

@@ -12,7 +12,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from tests.cfa.engine.feeding import Told, fed
+from tests.cfa.engine.feeding import EventSummary, evaluate
 from tests.cfa.on_call import messages
 from tests.cfa.world import ENDPOINTS, FAULTS, OPERATIONS, START, ZONES, World
 
@@ -25,49 +25,50 @@ def outage(name: str = "power_off", seconds: float = 70, **words: str) -> list[F
 
 
 @pytest.fixture(scope="module")
-def unbroken() -> tuple[list[FeedEntry], list[Told], bytes]:
-    """An outage, what a judgement that never stops tells of it, and its last snapshot."""
+def uninterrupted() -> tuple[list[FeedEntry], list[EventSummary], bytes]:
+    """An outage, the events of an uninterrupted evaluator, and its last snapshot."""
     entries = outage()
-    judgement, told = fed(entries)
-    return entries, told, judgement.snapshot()
+    evaluator, events = evaluate(entries)
+    return entries, events, evaluator.snapshot()
 
 
 @pytest.mark.slow
-def test_same_entries_same_events(unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
-    """Two judgements that read the same feed say the same, with the same incident ids."""
-    entries, told, _ = unbroken
-    assert fed(entries)[1] == told
+def test_the_same_entries_give_the_same_events_and_incident_ids(
+    uninterrupted: tuple[list[FeedEntry], list[EventSummary], bytes],
+) -> None:
+    entries, events, _ = uninterrupted
+    assert evaluate(entries)[1] == events
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("at", [19, 21, 22, 30, 41, 47])
-def test_restart_at_any_moment(at: int, unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
-    """A judgement restored from a snapshot in mid-incident tells the rest exactly as if it had never stopped."""
-    entries, whole, last = unbroken
+def test_a_restart_at_any_moment_gives_the_same_later_events(
+    at: int, uninterrupted: tuple[list[FeedEntry], list[EventSummary], bytes]
+) -> None:
+    entries, whole, last = uninterrupted
     before = [e for e in entries if e.received_at < START + at]
-    first, told = fed(before)
-    second, rest = fed(entries[len(before) :], Evaluator.restore(CfaConfig(), first.snapshot()))
-    assert told + rest == whole
+    first, events = evaluate(before)
+    second, rest = evaluate(entries[len(before) :], Evaluator.restore(CfaConfig(), first.snapshot()))
+    assert events + rest == whole
     assert second.snapshot() == last
 
 
 @pytest.mark.slow
-def test_restart_with_every_kind_of_state() -> None:
-    """A snapshot carries recused hosts, masked failures and closed incidents, too."""
+def test_a_snapshot_keeps_untrusted_hosts_masked_failures_and_closed_incidents() -> None:
     world = World()
     FAULTS["host_sick"](world, 10.0, 30.0, host="az1-canary-1")
     FAULTS["only_servers_see"](world, 15.0, 60.0, router="az2-router-2")
     entries = list(world.run(90))
-    whole, told = fed(entries)
-    first, before = fed(entries[: len(entries) // 2])
-    second, rest = fed(entries[len(entries) // 2 :], Evaluator.restore(CfaConfig(), first.snapshot()))
-    assert before + rest == told
+    whole, events = evaluate(entries)
+    first, before = evaluate(entries[: len(entries) // 2])
+    second, rest = evaluate(entries[len(entries) // 2 :], Evaluator.restore(CfaConfig(), first.snapshot()))
+    assert before + rest == events
     assert second.snapshot() == whole.snapshot()
 
 
 @pytest.mark.parametrize("data", [b"", b"\x00", b"\x81\xa7version\x63", b"not msgpack at all"])
-def test_damaged_snapshots_are_refused(data: bytes) -> None:
-    """Whatever is not a snapshot of this version is a ValueError, never a half-filled judgement."""
+def test_damaged_snapshots_are_rejected(data: bytes) -> None:
+    """They raise ValueError, and never give a partly restored evaluator."""
     with pytest.raises(ValueError, match="snapshot"):
         Evaluator.restore(CfaConfig(), data)
 
@@ -75,8 +76,8 @@ def test_damaged_snapshots_are_refused(data: bytes) -> None:
 @pytest.mark.slow
 def test_incidents_survive_json() -> None:
     """The JSON form of an incident is the incident, without the alerts that only delivery needs."""
-    judgement, _ = fed(outage())
-    (incident,) = judgement.incidents()
+    evaluator, _ = evaluate(outage())
+    (incident,) = evaluator.incidents()
     assert Incident.from_json(incident.to_json()) == replace(incident, alerts=())
     assert incident.id.endswith("-zone-az1")
     assert incident.paged_at is not None
@@ -94,30 +95,30 @@ def test_a_broader_scope_that_began_with_a_paged_one_replaces_it_or_pages_later(
     world = World()
     FAULTS["path_errors"](world, 20.0, 90.0, "az1", ENDPOINTS[0])
     FAULTS["endpoint_errors"](world, 22.0, 90.0, ENDPOINTS[0], broad_ratio)
-    judgement, told = fed(world.run(70))
-    paged = {incident_id for _, incident_id, _, _, notify in told if notify == "trigger"}
+    evaluator, events = evaluate(world.run(70))
+    paged = {incident_id for _, incident_id, _, _, notify in events if notify == "trigger"}
     assert len(paged) == pages
-    assert {"endpoint": ENDPOINTS[0]} in [incident.scope for incident in judgement.incidents() if incident.id in paged]
+    assert {"endpoint": ENDPOINTS[0]} in [incident.scope for incident in evaluator.incidents() if incident.id in paged]
 
 
 @pytest.mark.slow
-def test_zone_power_off_is_paged_with_its_name_in_time() -> None:
-    """Within ten seconds of the fault, one page names the zone, both sides, reads and writes."""
-    judgement, told = fed(outage())
-    triggers = [t for t in told if t[4] == "trigger"]
+def test_a_zone_power_failure_pages_by_name_within_ten_seconds() -> None:
+    """The page names the zone, both sides, and reads and writes."""
+    evaluator, events = evaluate(outage())
+    triggers = [t for t in events if t[4] == "trigger"]
     assert len(triggers) == 1
     assert triggers[0][0] - START - 20 <= 5
-    (incident,) = judgement.incidents()
+    (incident,) = evaluator.incidents()
     assert (incident.scope, incident.operations, incident.side) == ({"zone": "az1"}, ("read", "write"), "both")
     assert incident.state == "closed"
 
 
 @pytest.mark.slow
-def test_what_is_over_begins_no_new_episode() -> None:
-    """After a close the next failure begins an episode of its own: the last one of the fault that is over does not."""
-    judgement, told = fed(outage(seconds=55))
-    assert told[-1][2] == "closed"
-    assert judgement.tables.episode_at is None
+def test_failures_of_a_closed_incident_begin_no_new_episode() -> None:
+    """The next episode begins with the next failure."""
+    evaluator, events = evaluate(outage(seconds=55))
+    assert events[-1][2] == "closed"
+    assert evaluator.tables.episode_at is None
 
 
 def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
@@ -153,77 +154,72 @@ def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
 
 
 @pytest.mark.proof(part="alerts")
-def test_hours_of_calm_page_nobody() -> None:
-    """Independent failures at exactly the objective's rate, for two hours: nothing at all."""
-    judgement, told = fed(sparse(2, 1e-4, 3))
-    assert told == []
-    region = next(r for r in judgement.availability(judgement.at) if r["scope"] == {"region": "local"})
+def test_two_hours_of_failures_at_the_objectives_rate_page_nobody() -> None:
+    evaluator, events = evaluate(sparse(2, 1e-4, 3))
+    assert events == []
+    region = next(r for r in evaluator.availability(evaluator.at) if r["scope"] == {"region": "local"})
     assert region["windows"]["1h"]["bad"] > 0  # type: ignore[index]
 
 
 @pytest.mark.slow
-def test_the_past_pages_nobody() -> None:
-    """An outage that arrives an hour late counts in the windows and opens nothing."""
+def test_an_outage_that_arrives_an_hour_late_is_counted_but_opens_nothing() -> None:
     late = [replace(e, received_at=e.received_at + 3_600) for e in outage()]
-    judgement, told = fed(late)
-    assert told == []
-    region = next(r for r in judgement.availability(judgement.at) if r["side"] == "write")
+    evaluator, events = evaluate(late)
+    assert events == []
+    region = next(r for r in evaluator.availability(evaluator.at) if r["side"] == "write")
     assert region["windows"]["6h"]["bad"] > 50  # type: ignore[index]
 
 
 @pytest.mark.slow
-def test_what_never_counted_is_not_taken_back() -> None:
-    """A host that is recused twice within a minute: no window holds less than nothing."""
+def test_a_host_distrusted_twice_in_a_minute_leaves_no_negative_counts() -> None:
     world = World()
     world.recusals += [(10.0, 40.0, "az1-canary-1"), (42.0, 50.0, "az1-canary-1")]
-    judgement, _ = fed(world.run(60))
-    assert judgement.statistics.windows.sums.min() == 0
+    evaluator, _ = evaluate(world.run(60))
+    assert evaluator.statistics.windows.sums.min() == 0
 
 
 @pytest.mark.slow
-def test_a_recused_host_is_taken_back_from_the_windows() -> None:
-    """What a sick host said in the minute before it was recused is in no availability figure."""
+def test_an_untrusted_hosts_last_minute_is_subtracted_from_the_windows() -> None:
     world = World()
     FAULTS["host_sick"](world, 10.0, 20.0, host="az1-canary-1", knows="yes")
-    judgement, told = fed(world.run(60))
-    assert told == []
-    assert all(row["windows"]["5m"]["bad"] == 0 for row in judgement.availability(judgement.at))  # type: ignore[index]
-    assert judgement.status(judgement.at)["recused"] == []
+    evaluator, events = evaluate(world.run(60))
+    assert events == []
+    assert all(row["windows"]["5m"]["bad"] == 0 for row in evaluator.availability(evaluator.at))  # type: ignore[index]
+    assert evaluator.status(evaluator.at)["recused"] == []
 
 
 @pytest.mark.slow
-def test_what_was_never_counted_is_not_taken_back() -> None:
-    """A host that is recused again soon after its return: what it said while nobody believed it is in no figure, nor below zero."""
+def test_results_that_were_never_counted_are_not_subtracted() -> None:
+    """A host is distrusted again soon after its return. Its results from the untrusted time were in no figure."""
     world = World()
     world.recusals += [(10.0, 20.0, "az1-canary-1"), (25.0, 35.0, "az1-canary-1")]
-    judgement, _ = fed(world.run(45))
-    assert judgement.statistics.windows.sums.min() == 0
-    assert all(row["windows"]["5m"]["good"] > 0 for row in judgement.availability(judgement.at))  # type: ignore[index]
+    evaluator, _ = evaluate(world.run(45))
+    assert evaluator.statistics.windows.sums.min() == 0
+    assert all(row["windows"]["5m"]["good"] > 0 for row in evaluator.availability(evaluator.at))  # type: ignore[index]
 
 
-def test_a_snapshot_with_less_than_nothing_has_a_status() -> None:
-    """Earlier versions could take counts back twice: such a window is unobserved, and the rest is shown."""
-    judgement, _ = fed(World().run(5))
-    judgement.statistics.windows.sums[0] = -3
-    rows = Evaluator.restore(CfaConfig(), judgement.snapshot()).availability(judgement.at)
+def test_a_snapshot_with_negative_counts_still_has_a_status() -> None:
+    """Earlier versions could subtract counts twice. Such a window is unobserved, and the rest is shown."""
+    evaluator, _ = evaluate(World().run(5))
+    evaluator.statistics.windows.sums[0] = -3
+    rows = Evaluator.restore(CfaConfig(), evaluator.snapshot()).availability(evaluator.at)
     assert {row["windows"]["5m"]["verdict"] for row in rows} == {"unobserved"}  # type: ignore[index]
 
 
 @pytest.mark.slow
 def test_windows_count_every_attempt_once() -> None:
-    """The region's five minutes hold exactly the attempts that were asked."""
     entries = list(World().run(30))
-    judgement, _ = fed(entries)
-    asked = sum(n for e in entries if e.vantage is Vantage.CANARY for r in e.readings for n in r.counts.values())
-    rows = [r for r in judgement.availability(judgement.at) if r["scope"] == {"region": "local"}]
-    assert sum(r["windows"]["5m"]["good"] for r in rows) == asked  # type: ignore[index]
+    evaluator, _ = evaluate(entries)
+    attempts = sum(n for e in entries if e.vantage is Vantage.CANARY for r in e.readings for n in r.counts.values())
+    rows = [r for r in evaluator.availability(evaluator.at) if r["scope"] == {"region": "local"}]
+    assert sum(r["windows"]["5m"]["good"] for r in rows) == attempts  # type: ignore[index]
 
 
 @pytest.mark.slow
-def test_status_speaks_the_contract() -> None:
+def test_the_status_has_the_documented_fields() -> None:
     """The status has the fields of the API page, 72 cells that answered, and every target."""
-    judgement, _ = fed(World().run(30))
-    status = judgement.status(judgement.at)
+    evaluator, _ = evaluate(World().run(30))
+    status = evaluator.status(evaluator.at)
     wanted = {"at", "region", "objective", "ready", "cells_answered", "cells_expected", "data_age_seconds", "matrix"}
     assert wanted | {"availability", "recused", "targets", "incidents_open", "false_pages_per_year"} <= set(status)
     assert (status["ready"], status["cells_answered"], status["state"]) == (True, 72, "OK")
@@ -234,35 +230,34 @@ def test_status_speaks_the_contract() -> None:
 
 
 @pytest.mark.slow
-def test_silence_is_not_good_health() -> None:
-    """Without data the cells are unobserved, availability is null, the state INSUFFICIENT_DATA; a ticket says so, of the monitoring alone."""
-    judgement, _ = fed(World().run(30))
-    later = judgement.at + 120
-    (told,) = judgement.tick(later)
-    assert (told.incident.finding, told.incident.severity, messages([told])) == ("monitoring_blind", "ticket", [])
-    assert judgement.tick(later + 1) == []
-    status = judgement.status(later)
+def test_missing_data_is_not_reported_as_healthy() -> None:
+    """Cells are unobserved, availability is null and the state is INSUFFICIENT_DATA. A monitoring ticket opens."""
+    evaluator, _ = evaluate(World().run(30))
+    later = evaluator.at + 120
+    (events,) = evaluator.tick(later)
+    assert (events.incident.finding, events.incident.severity, messages([events])) == ("monitoring_blind", "ticket", [])
+    assert evaluator.tick(later + 1) == []
+    status = evaluator.status(later)
     assert status["state"] == "INSUFFICIENT_DATA"
     assert {(c["verdict"], c["availability"]) for c in status["matrix"]} == {("unobserved", None)}  # type: ignore[attr-defined]
 
 
-def test_an_empty_judgement_answers() -> None:
-    """Before the first entry everything is unknown, and nothing fails."""
-    judgement = Evaluator(CfaConfig())
-    status = judgement.status(START)
+def test_an_evaluator_without_entries_reports_everything_as_unknown() -> None:
+    evaluator = Evaluator(CfaConfig())
+    status = evaluator.status(START)
     assert (status["ready"], status["state"], status["matrix"]) == (False, "INSUFFICIENT_DATA", [])
-    assert judgement.tick(START) == []
-    assert Evaluator.restore(CfaConfig(), judgement.snapshot()).incidents() == []
+    assert evaluator.tick(START) == []
+    assert Evaluator.restore(CfaConfig(), evaluator.snapshot()).incidents() == []
 
 
 @pytest.mark.slow
 def test_a_step_is_quick() -> None:
     """A calm entry costs about a millisecond of processor time, the worst evaluation of an outage some 20."""
     entries = outage(seconds=60)
-    judgement, spent = Evaluator(CfaConfig()), []
+    evaluator, spent = Evaluator(CfaConfig()), []
     for entry in entries:
         start = time.thread_time()
-        judgement.step(entry)
+        evaluator.step(entry)
         spent.append(time.thread_time() - start)
     assert np.median(spent) < 0.002
     assert np.quantile(spent, 0.99) < 0.05
@@ -274,7 +269,7 @@ def test_an_outage_that_began_while_the_collector_was_down_is_dated_by_late_resu
     world = World()
     FAULTS["collector_down"](world, 10.0, 80.0)
     FAULTS["dns_empty"](world, 30.0, 100.0, endpoint=ENDPOINTS[0])
-    judgement, _ = fed(world.run(100))
-    (incident,) = [one for one in judgement.incidents() if one.severity == "page"]
+    evaluator, _ = evaluate(world.run(100))
+    (incident,) = [one for one in evaluator.incidents() if one.severity == "page"]
     assert START + 20 < incident.first_failure_at <= START + 31
     assert time.strftime("since %H:%M:%S", time.gmtime(incident.first_failure_at)) in incident.summary

@@ -1,7 +1,7 @@
 """The evaluator resumes from snapshots written by older releases.
 
-``tests/recordings/engine_snapshots/NAME.VERSION``: the judgement of a story at one moment, with open incidents. What the old release said of the rest
-of the story stands here.
+``tests/recordings/engine_snapshots/NAME.VERSION`` is the evaluator's state partway through a story, with open incidents.
+The expected events are those that the old release gave for the rest of the story.
 """
 
 import zlib
@@ -14,7 +14,7 @@ from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.detectors.rules.archive_samples import told
+from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.detectors.servers.customer_calls import calls
 from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import messages, older_message, with_kinds
@@ -33,7 +33,7 @@ def canaries():
 
 
 def servers():
-    """Servers fail what no canary asks for; nothing else is asked there."""
+    """Servers report failures of a table that no canary probes."""
     world = World()
     FAULTS["only_servers_see"](world, 20.0, 40.0, router="az2-router-2")
     return world.run(SECONDS + VANISHED_SECONDS)
@@ -42,13 +42,13 @@ def servers():
 def customers_and_archive():
     """Two customers' calls fail and a node's log is not archived, while the canary is well."""
     canary = [entry for entry in World(scraping=False).run(SECONDS) if entry.host == "az1-canary-1"]
-    hurt = [
+    failing = [
         calls(START + second, host, good=5, bad=8 if 20 <= second < 60 else 0)
         for second in range(5, SECONDS)
         for host in ("shop", "till")
     ]
-    nodes = [told(START + second, az1_1=70 if second < 60 else 1, az1_2=5) for second in range(0, SECONDS, 10)]
-    return sorted([*canary, *hurt, *nodes], key=lambda entry: entry.received_at)
+    nodes = [archive_entry(START + second, az1_1=70 if second < 60 else 1, az1_2=5) for second in range(0, SECONDS, 10)]
+    return sorted([*canary, *failing, *nodes], key=lambda entry: entry.received_at)
 
 
 def services():
@@ -90,8 +90,8 @@ def services():
     ],
 )
 def test_open_incidents_stay_open_and_end_once(story, at, known, rest):
-    """After the upgrade nobody is told that an open incident is over, none is opened twice, and each ends when it does."""
-    goes_on(story, 5, at, known, rest)
+    """After the upgrade, no open incident is resolved early or opened twice."""
+    assert_continues(story, 5, at, known, rest)
 
 
 @pytest.mark.slow
@@ -118,17 +118,17 @@ def test_open_incidents_stay_open_and_end_once(story, at, known, rest):
         ),
     ],
 )
-def test_what_two_detectors_had_open_goes_on_in_one(story, at, known, rest):
-    """Until version 7 servers' and customers' counts were judged apart from each other."""
-    goes_on(story, 7, at, known, rest)
+def test_open_incidents_of_two_former_detectors_continue_in_one(story, at, known, rest):
+    """Until version 7, servers' and customers' counts were evaluated separately."""
+    assert_continues(story, 7, at, known, rest)
 
 
 @pytest.mark.slow
-def test_a_snapshot_without_the_gates_history_goes_on():
+def test_a_snapshot_without_the_gates_history_is_restored():
     """Version 9 has none."""
     router, monitoring = "160022-router-az1-router-1-743485a7fff1", "160045-region-local-monitoring"
     rest = [("closed", None, monitoring), ("updated", "update", router), ("closed", "resolve", router)]
-    goes_on(canaries, 9, 50, {monitoring: ("ticket", False), router: ("page", True)}, rest)
+    assert_continues(canaries, 9, 50, {monitoring: ("ticket", False), router: ("page", True)}, rest)
 
 
 def all_services():
@@ -137,7 +137,7 @@ def all_services():
 
 
 @pytest.mark.slow
-def test_an_acknowledged_incident_of_several_services_goes_on_in_the_detector_for_checks():
+def test_an_acknowledged_incident_of_several_services_continues_in_the_detector_for_checks():
     """Until version 10 the scan had it. It keeps its id and its acknowledgement, and the next message is its end."""
     evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "all_services.10").read_bytes()))
     (incident,) = evaluator.incidents()
@@ -161,7 +161,7 @@ def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
     assert story.messages() == [("resolve", 250), ("resolve", 250)]
 
 
-def test_a_return_an_acknowledgement_and_a_mute_go_on_for_each_alert():
+def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
     """Until version 12 they belonged to the incident. The messages are those that release 7a433890 went on to send.
 
     blog returned at 40 s, shop's page is acknowledged, and wiki fails in a maintenance window that ends at 400 s.
@@ -183,17 +183,17 @@ def test_a_return_an_acknowledgement_and_a_mute_go_on_for_each_alert():
     ]
 
 
-def goes_on(story, version, at, known, rest):
-    """A snapshot of this version has these incidents open, and this is what is said of the rest of the story."""
+def assert_continues(story, version, at, known, rest):
+    """Assert the snapshot's open incidents, and the events of the rest of the story."""
     data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())
-    judgement = Evaluator.restore(CfaConfig(), data)
+    evaluator = Evaluator.restore(CfaConfig(), data)
     name = len("i-20251124-")
-    found = {i.id[name:]: (i.severity, i.paged_at is not None) for i in judgement.incidents() if i.state == "open"}
+    found = {i.id[name:]: (i.severity, i.paged_at is not None) for i in evaluator.incidents() if i.state == "open"}
     assert found == known
-    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
-    assert again.incidents() == judgement.incidents()
+    again = Evaluator.restore(CfaConfig(), evaluator.snapshot())
+    assert again.incidents() == evaluator.incidents()
     entries = [entry for entry in story() if entry.received_at > START + at]
-    paged = [incident for incident in judgement.incidents() if incident.state == "open" and incident.paged_at]
-    for one in (judgement, again):
+    paged = [incident for incident in evaluator.incidents() if incident.state == "open" and incident.paged_at]
+    for one in (evaluator, again):
         events = with_kinds([event for entry in entries for event in one.step(entry)], paged)
         assert [(e.event, kind, e.incident.id[name:]) for e, kind in events if kind or e.reason != "figures"] == rest

@@ -28,11 +28,11 @@ def line_of(event: IncidentEvent, start: float) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", FEEDS, ids=lambda path: path.name.removesuffix(".json.gz"))
-def test_what_is_said_of_a_recorded_feed(path: Path) -> None:
-    """The same incidents at the same moments, figures aside."""
+def test_a_recorded_feed_gives_the_recorded_incidents(path: Path) -> None:
+    """Their times must match, but their figures need not."""
     entries = decode_feed(gzip.decompress(path.read_bytes()))
-    judgement = Evaluator(CfaConfig())
-    events = [event for entry in entries for event in judgement.step(entry)]
+    evaluator = Evaluator(CfaConfig())
+    events = [event for entry in entries for event in evaluator.step(entry)]
     trace = [line_of(event, entries[0].received_at) for event in events if event.reason != "figures"]
     script = path.with_name(path.name.replace(".json.gz", ".txt"))
     about, _, expected = script.read_text(encoding="utf-8").partition(f"{LINE}\n")

@@ -87,7 +87,7 @@ def test_a_former_name_that_is_also_a_word_of_the_state_changes_nothing_else(nam
     assert story.evaluator.snapshot() == Evaluator.restore(story.config.cfa, before).snapshot()
 
 
-def test_was_that_is_added_later_joins_the_counts_and_moves_the_window():
+def test_a_former_name_added_later_merges_the_counts_and_moves_the_window():
     story = Story({"shop": {}})
     story.maintain("shop", 600)
     story.run(7)

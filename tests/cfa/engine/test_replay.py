@@ -19,7 +19,7 @@ CONFIG = CfaConfig()
 
 @cache
 def feed() -> tuple[FeedEntry, ...]:
-    """A zone's power goes for half a minute, and while it recovers an endpoint's name."""
+    """A zone loses power for half a minute, and an endpoint's DNS name fails while it recovers."""
     world = World()
     power_off(world, 15, 25, "az1")
     dns_empty(world, 30, 20, "fips")
@@ -30,14 +30,14 @@ class Killed(BaseException):
     """The process is gone."""
 
 
-class FeedOfLives:
-    """Gives so many batches in each life, of changing size."""
+class InterruptedFeed:
+    """Returns a given number of batches of varying size in each run."""
 
     def __init__(self, batches: int, chance: random.Random) -> None:
         self.batches, self.chance = batches, chance
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """The next batch, or the end of this life."""
+        """Return the next batch, or kill this run."""
         self.batches -= 1
         found = [one for one in feed() if one.cursor > after][: self.chance.randrange(1, 40)]
         if not found or self.batches < 0:
@@ -45,9 +45,9 @@ class FeedOfLives:
         return found
 
 
-async def live(store: StateStore, batches: int, chance: random.Random, *, saves: float) -> bool:
-    """One life that is killed; whether it had come to the feed's end."""
-    source = FeedOfLives(batches, chance)
+async def run_until_killed(store: StateStore, batches: int, chance: random.Random, *, saves: float) -> bool:
+    """Run until killed, and return whether the feed's end was reached."""
+    source = InterruptedFeed(batches, chance)
     engine = await Engine.open(CONFIG, store, source, Evaluator, ("log", "hook"))
     engine._snapshot_due = lambda: chance.random() < saves  # type: ignore[method-assign]
     commit = engine._save
@@ -65,31 +65,35 @@ async def live(store: StateStore, batches: int, chance: random.Random, *, saves:
     raise AssertionError("every life ends")
 
 
-def told(store: StateStore) -> list[tuple[Any, ...]]:
+def stored_messages(store: StateStore) -> list[tuple[Any, ...]]:
     names = ("incident", "event", "n", "at", "destination")
     return sorted(tuple(page[name] for name in names) for page in store.pages(0.0))
 
 
-async def lives(path: Path, seed: int, batches: int, saves: float) -> tuple[list[tuple[Any, ...]], list[Any], int]:
-    """Lives until the feed is used up: what was told, how the incidents ended, and how many lives it took."""
+async def run_until_done(
+    path: Path, seed: int, batches: int, saves: float
+) -> tuple[list[tuple[Any, ...]], list[Any], int]:
+    """Restart until the feed ends. Return the notifications, the final incidents and the number of runs."""
     chance, count = random.Random(seed), 1
     with StateStore(path) as store:
-        while not await live(store, batches, chance, saves=saves):
+        while not await run_until_killed(store, batches, chance, saves=saves):
             count += 1
-        return told(store), [one.to_json() for one in store.incidents()], count
+        return stored_messages(store), [one.to_json() for one in store.incidents()], count
 
 
 @pytest.mark.proof(part="alerts", ci=True)
 @pytest.mark.parametrize(("seed", "batches", "saves"), [(1, 20, 1.0), (2, 30, 0.2)])
-async def test_however_often_it_is_killed_people_are_told_the_same(
+async def test_any_number_of_kills_gives_the_same_pages_and_incidents(
     tmp_path: Path, seed: int, batches: int, saves: float
 ) -> None:
-    """Killed at any batch, with snapshots at any batch, the pages and the incidents are those of an undisturbed life."""
-    calm = await lives(tmp_path / "calm", 0, 10**6, 0.0)
-    torn = await lives(tmp_path / "torn", seed, batches, saves)
-    assert calm[2] == 1
+    """Kills and snapshots happen at arbitrary batches."""
+    baseline = await run_until_done(tmp_path / "calm", 0, 10**6, 0.0)
+    torn = await run_until_done(tmp_path / "torn", seed, batches, saves)
+    assert baseline[2] == 1
     assert torn[2] > 2
-    assert torn[:2] == calm[:2]
-    triggers = [at - START for _, event, _, at, destination in calm[0] if (event, destination) == ("trigger", "log")]
+    assert torn[:2] == baseline[:2]
+    triggers = [
+        at - START for _, event, _, at, destination in baseline[0] if (event, destination) == ("trigger", "log")
+    ]
     assert len(triggers) >= 1
     assert triggers[0] < 25

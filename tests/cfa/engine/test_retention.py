@@ -25,11 +25,11 @@ from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import Probe, Story
-from tests.cfa.engine.scripted_runs import Killed, ListFeed, live_once, told
-from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
+from tests.cfa.engine.scripted_runs import Killed, ListFeed, run_once, stored_messages
+from tests.cfa.shell_world import FakeCollector, ScriptedEvaluator, entry, eventually, incident, running, serving
 
 
-async def test_at_rest_only_a_snapshot_is_committed_now_and_then(tmp_path, monkeypatch):
+async def test_an_idle_engine_commits_only_occasional_snapshots(tmp_path, monkeypatch):
     now, commits = [0.0], []
 
     class OnePerSecond(ListFeed):
@@ -41,7 +41,7 @@ async def test_at_rest_only_a_snapshot_is_committed_now_and_then(tmp_path, monke
         apply = store.apply
         monkeypatch.setattr(store, "apply", lambda commit, at: commits.append(commit) or apply(commit, at))
         feed = OnePerSecond([entry(n, *(("trigger", "one") if n == 200 else ())) for n in range(1, 301)], batch=1)
-        engine = await Engine.open(CfaConfig(), store, feed, ScriptedJudgement, ("log",), monotonic=lambda: now[0])
+        engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",), monotonic=lambda: now[0])
         with pytest.raises(Killed):
             await engine.run()
     assert [commit.cursor for commit in commits] == [5, 5 + REST_SECONDS, 200, 300]
@@ -126,12 +126,15 @@ def test_a_long_timeline_keeps_its_start_its_end_and_what_operators_wrote():
 async def test_after_a_repair_an_open_page_is_stored_again_and_not_repeated(tmp_path):
     path, entries = tmp_path / "cfa.sqlite", [entry(1, "trigger", "one"), entry(2)]
     with StateStore(path) as store:
-        await live_once(store, ListFeed(entries[:1]))
+        await run_once(store, ListFeed(entries[:1]))
         (page,) = store._db.execute("SELECT rootpage FROM sqlite_master WHERE name = 'incidents'").fetchone()
     with path.open("r+b") as file:
         file.seek((page - 1) * 4096)
         file.write(bytes(4096))
     with StateStore(path) as store:
         assert store.open_incidents() == []
-        await live_once(store, ListFeed(entries))
-        assert ([each.id for each in store.open_incidents()], told(store)) == (["i-one"], [("i-one", "trigger", 1)])
+        await run_once(store, ListFeed(entries))
+        assert ([each.id for each in store.open_incidents()], stored_messages(store)) == (
+            ["i-one"],
+            [("i-one", "trigger", 1)],
+        )

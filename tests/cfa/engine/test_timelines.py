@@ -30,12 +30,12 @@ def line_of(event: IncidentEvent, kind: str | None, *, dated: bool = False) -> s
     connection = f" {i.connection}" if i.connection else ""
     if i.muted_by:
         connection += f" muted_by={'+'.join(i.muted_by)}"
-    tell = f" -> {kind}" if kind else ""
+    suffix = f" -> {kind}" if kind else ""
     if dated and event.event in ("opened", "reopened"):
-        tell += f" since={i.first_failure_at - START:.1f} failed={i.evidence.failures}/{i.evidence.attempts}"
+        suffix += f" since={i.first_failure_at - START:.1f} failed={i.evidence.failures}/{i.evidence.attempts}"
     return (
         f"{event.at - START:6.1f} {event.event} {i.severity} [{scope}]{connection} {'+'.join(i.operations)} "
-        f"side={i.side} {event.reason}{tell}"
+        f"side={i.side} {event.reason}{suffix}"
     )
 
 
@@ -95,31 +95,30 @@ def play(commands: list[str]) -> list[str]:
                 FAULTS[fault](world, float(start), float(length), **dict(w.split("=") for w in more))
             case _:
                 raise ValueError(words)
-    judgement = Evaluator(CfaConfig.model_validate({"objectives": {"default": objective}}))
+    evaluator = Evaluator(CfaConfig.model_validate({"objectives": {"default": objective}}))
     trace, recused, opened, on_call = [], set(), [], OnCall()
     acts.sort(key=lambda words: float(words[1]))
     for entry in world.run(seconds):
         events = []
         while acts and START + float(acts[0][1]) <= entry.received_at:
             at, action = START + float(acts[0][1]), action_of(acts.pop(0), opened)
-            assert (refusal := judgement.check_action(action, at)) is None, refusal
-            number = judgement.triage.applied + 1
-            events += judgement.act(RecordedAction(number=number, after=entry.cursor - 1, at=at, action=action))
-        events += judgement.step(entry)
-        now = {str(r["host"]) for r in judgement.observers.view()}
+            assert (refusal := evaluator.check_action(action, at)) is None, refusal
+            number = evaluator.triage.applied + 1
+            events += evaluator.act(RecordedAction(number=number, after=entry.cursor - 1, at=at, action=action))
+        events += evaluator.step(entry)
+        now = {str(r["host"]) for r in evaluator.observers.view()}
         for word, hosts in (("recused", now - recused), ("believed", recused - now)):
             trace += [f"{entry.received_at - START:6.1f} {word} {host}" for host in sorted(hosts)]
         recused = now
         opened += [e.incident.id for e in events if e.incident.id not in opened]
-        told = [(event, on_call.kind(event)) for event in events]
-        trace += [line_of(event, kind, dated=dated) for event, kind in told if kind or event.reason != "figures"]
+        with_kind = [(event, on_call.kind(event)) for event in events]
+        trace += [line_of(event, kind, dated=dated) for event, kind in with_kind if kind or event.reason != "figures"]
     return trace or ["(nothing)"]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.stem)
-def test_timeline(script: Path) -> None:
-    """The judgement says of a script's faults exactly what was recorded and reviewed."""
+def test_a_timeline_gives_its_recorded_output(script: Path) -> None:
     text = script.read_text()
     commands, _, expected = text.partition(LINE + "\n")
     trace = "\n".join(play(commands.splitlines())) + "\n"

@@ -19,7 +19,7 @@ from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.engine.scripted_runs import Killed
-from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
+from tests.cfa.shell_world import EPOCH, ScriptedEvaluator, entry
 
 FEEDS = ("a", "b")
 
@@ -37,8 +37,8 @@ def times(entries: list[FeedEntry]) -> list[float]:
     return [one.received_at - EPOCH for one in entries]
 
 
-def test_entries_are_taken_by_the_time_that_they_were_received() -> None:
-    """With both feeds speaking the order is that of the collectors' clocks, and cursors number the merged order."""
+def test_entries_are_merged_in_order_of_receipt() -> None:
+    """The order follows the collectors' clocks, and cursors number the merged order."""
     one = merge()
     one.add_entries("a", [at(7, 1.0), at(8, 4.0)], 0.0)
     one.add_entries("b", [at(3, 2.0), at(5, 3.0)], 0.0)
@@ -49,8 +49,8 @@ def test_entries_are_taken_by_the_time_that_they_were_received() -> None:
     assert (one.read_cursor("a"), one.read_cursor("b")) == (8, 5)
 
 
-def test_a_silent_feed_is_waited_for_only_a_moment() -> None:
-    """What one feed has waits for the other for a fifth of a second, not longer."""
+def test_a_silent_feed_is_waited_for_only_briefly() -> None:
+    """The limit is a fifth of a second."""
     one = merge()
     one.add_entries("a", [at(1, 1.0)], 10.0)
     assert one.next_entries(10, 10.0) == []
@@ -59,7 +59,6 @@ def test_a_silent_feed_is_waited_for_only_a_moment() -> None:
 
 
 def test_a_dead_feed_is_not_waited_for() -> None:
-    """Judging goes on with what there is."""
     one = merge()
     one.mark_down("b")
     one.add_entries("a", [at(1, 1.0)], 10.0)
@@ -67,7 +66,7 @@ def test_a_dead_feed_is_not_waited_for() -> None:
 
 
 def test_time_never_goes_back() -> None:
-    """What comes late from a collector that was away is told at the time of the entry before it."""
+    """A late entry from a collector that was down gets the time of the entry before it."""
     one = merge()
     one.mark_down("b")
     one.add_entries("a", [at(1, 5.0)], 0.0)
@@ -76,14 +75,14 @@ def test_time_never_goes_back() -> None:
     assert times(one.next_entries(10, 9.0)) == [5.0]
 
 
-def test_one_feed_until_now_and_a_second_one_from_now_on() -> None:
-    """The state of a judgement with one collector goes on where it was; the new one is read from its beginning."""
+def test_a_second_feed_can_be_added_to_an_existing_state() -> None:
+    """The first continues at its cursor, and the new one is read from its beginning."""
     one = merge(index=40)
     assert (one.read_cursor("a"), one.read_cursor("b")) == (40, 0)
 
 
-def test_a_restart_follows_the_written_order_though_things_arrive_differently() -> None:
-    """The order of the earlier life comes first, whatever arrives first; a feed that must be followed is waited for."""
+def test_a_restart_follows_the_recorded_order_whatever_arrives_first() -> None:
+    """It waits for the feed that is next in that order."""
     one = merge([FeedRun(1, "a", 1), FeedRun(2, "a", 2), FeedRun(3, "b", 9), FeedRun(4, "a", 3)], index=1)
     assert (one.read_cursor("a"), one.read_cursor("b")) == (1, 0)
     one.add_entries("a", [at(2, 5.0), at(3, 6.0), at(4, 7.0)], 0.0)
@@ -96,8 +95,8 @@ def test_a_restart_follows_the_written_order_though_things_arrive_differently() 
     assert times(one.next_entries(10, 5.0)) == [7.0]
 
 
-def test_an_order_that_cannot_be_followed_is_given_up_and_forgotten() -> None:
-    """When the other collector does not come back within seconds, judging goes on, and what was written down is void."""
+def test_a_recorded_order_that_cannot_be_followed_is_dropped() -> None:
+    """If the other collector is not back within seconds, evaluation continues without it."""
     one = merge([FeedRun(1, "a", 1), FeedRun(2, "b", 1), FeedRun(3, "a", 2)], index=1)
     one.mark_down("b")
     one.add_entries("a", [at(2, 6.0)], 0.0)
@@ -107,19 +106,19 @@ def test_an_order_that_cannot_be_followed_is_given_up_and_forgotten() -> None:
     assert one.drain_journal() == (1, (FeedRun(2, "a", 2),))
 
 
-LIVES = st.lists(st.tuples(st.integers(0, 30), st.integers(0, 2**32), st.integers(0, 3)), min_size=1, max_size=5)
+RUNS = st.lists(st.tuples(st.integers(0, 30), st.integers(0, 2**32), st.integers(0, 3)), min_size=1, max_size=5)
 
 
 @pytest.mark.slow
 @settings(deadline=None, max_examples=200)
 @given(
     gaps=st.lists(st.tuples(st.sampled_from(FEEDS), st.integers(0, 3)), max_size=40),
-    lives=LIVES,
+    lives=RUNS,
 )
-def test_whatever_dies_when_what_was_written_down_is_judged_in_the_same_order(
-    gaps: list[tuple[str, int]], lives: list[tuple[int, int, int]]
+def test_the_committed_order_survives_any_crash(
+    gaps: list[tuple[str, int]], restarts: list[tuple[int, int, int]]
 ) -> None:
-    """Lives of any length from any older snapshot: the order up to the last commit never changes; each entry is judged once."""
+    """Runs of any length start from any older snapshot, and each entry is evaluated once."""
     entries: dict[str, list[FeedEntry]] = {name: [] for name in FEEDS}
     now = 0.0
     for name, gap in gaps:
@@ -128,32 +127,32 @@ def test_whatever_dies_when_what_was_written_down_is_judged_in_the_same_order(
     known: dict[int, FeedRun] = {}
     committed: list[str] = []
     snapshots = [0]
-    for length, seed, back in [*lives, (10_000, 0, 0)]:
+    for length, seed, back in [*restarts, (10_000, 0, 0)]:
         start = snapshots[max(0, len(snapshots) - 1 - back)]
-        judged = committed[:start]
+        evaluated = committed[:start]
         one = merge(list(known.values()), index=start)
-        for taken, runs in life(one, entries, random.Random(seed), length):
-            judged += [entry.host for entry in taken]
-            shared = min(len(judged), len(committed))
-            assert judged[:shared] == committed[:shared]
+        for taken, runs in run_merger(one, entries, random.Random(seed), length):
+            evaluated += [entry.host for entry in taken]
+            shared = min(len(evaluated), len(committed))
+            assert evaluated[:shared] == committed[:shared]
             known |= {run.index: run for run in runs}
-            if len(judged) > len(committed):
-                committed = list(judged)
-            snapshots.append(len(judged))
+            if len(evaluated) > len(committed):
+                committed = list(evaluated)
+            snapshots.append(len(evaluated))
         snapshots = sorted({s for s in snapshots if s <= len(committed)})
     assert sorted(committed) == sorted(entry.host for found in entries.values() for entry in found)
 
 
-def life(one: FeedMerger, entries: dict[str, list[FeedEntry]], dice: random.Random, steps: int) -> Any:
-    """One life: things arrive in some order, what can be taken is taken and written down."""
+def run_merger(one: FeedMerger, entries: dict[str, list[FeedEntry]], rng: random.Random, steps: int) -> Any:
+    """Simulate one run: entries arrive in some order, and those that are ready are taken and recorded."""
     now = 0.0
     for _ in range(steps):
-        now += dice.choice((0.0, 0.05, HOLD_SECONDS))
-        name = dice.choice(FEEDS)
-        more = [e for e in entries[name] if e.cursor > one.read_cursor(name)][: dice.randint(0, 3)]
+        now += rng.choice((0.0, 0.05, HOLD_SECONDS))
+        name = rng.choice(FEEDS)
+        more = [e for e in entries[name] if e.cursor > one.read_cursor(name)][: rng.randint(0, 3)]
         if now < REPLAY_TIMEOUT_SECONDS:
             one.add_entries(name, more, now)
-        taken = one.next_entries(dice.randint(1, 4), min(now, REPLAY_TIMEOUT_SECONDS - 1))
+        taken = one.next_entries(rng.randint(1, 4), min(now, REPLAY_TIMEOUT_SECONDS - 1))
         _, runs = one.drain_journal()
         yield taken, runs
         left = any(e.cursor > one.read_cursor(n) for n in FEEDS for e in entries[n]) or any(
@@ -165,49 +164,49 @@ def life(one: FeedMerger, entries: dict[str, list[FeedEntry]], dice: random.Rand
             now = 0.0
 
 
-class Half:
-    """A feed in memory; ``away`` makes it unavailable, ``mortal`` ends the reader's life when both are used up."""
+class MemoryFeed:
+    """A feed in memory, which ``away`` makes unavailable."""
 
-    def __init__(self, entries: list[FeedEntry], dice: random.Random) -> None:
-        self.entries, self.dice, self.away, self.gone = entries, dice, False, 0
+    def __init__(self, entries: list[FeedEntry], rng: random.Random) -> None:
+        self.entries, self.rng, self.away, self.gone = entries, rng, False, 0
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """What comes after the cursor, a few at a time, sometimes later."""
-        await asyncio.sleep(self.dice.choice((0.0, 0.001, 0.01)))
+        """Return a few entries after the cursor, sometimes with a delay."""
+        await asyncio.sleep(self.rng.choice((0.0, 0.001, 0.01)))
         if self.away:
             raise FeedUnavailable("away")
         if self.gone > after:
             raise FeedGap(self.gone + 1)
-        found = [one for one in self.entries if one.cursor > after][: self.dice.randint(1, 3)]
+        found = [one for one in self.entries if one.cursor > after][: self.rng.randint(1, 3)]
         if not found:
             await asyncio.sleep(wait_seconds)
         return found
 
 
-def halves(seed: int) -> dict[str, Half]:
+def split_feeds(seed: int) -> dict[str, MemoryFeed]:
     """The timeline of test_engine dealt to two collectors."""
     words = [("trigger", "one"), ("ticket", "x"), ("update", "one"), ("trigger", "two"), ("calm", ""), ("calm", "")]
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     lists: dict[str, list[FeedEntry]] = {name: [] for name in FEEDS}
     for i, (word, name) in enumerate(words * 2):
-        half = lists["a" if name == "one" else "b"]
-        half.append(at(len(half) + 1, float(i), host=f"{word} {name}{i // len(words)}".strip()))
-    return {name: Half(found, dice) for name, found in lists.items()}
+        share = lists["a" if name == "one" else "b"]
+        share.append(at(len(share) + 1, float(i), host=f"{word} {name}{i // len(words)}".strip()))
+    return {name: MemoryFeed(found, rng) for name, found in lists.items()}
 
 
-async def live(store: StateStore, feeds: dict[str, Half], entries: int) -> Engine:
-    """A life of an engine until it has judged so many entries, then kill -9."""
+async def run_until_killed(store: StateStore, feeds: dict[str, MemoryFeed], entries: int) -> Engine:
+    """Run an engine until it has evaluated so many entries, then kill it."""
     feed = MergedFeed(dict(feeds), await store.run(store.merge_order))
-    engine = await Engine.open(CfaConfig(), store, feed, ScriptedJudgement, ("log",))
+    engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",))
     engine._snapshot_due = lambda: engine.cursor % 5 == 0  # type: ignore[method-assign]
     commit = engine._save
 
-    async def mortal(*args: Any, **named: Any) -> None:
+    async def save_then_crash(*args: Any, **named: Any) -> None:
         await commit(*args, **named)
         if engine.cursor >= entries:
             raise Killed
 
-    engine._save = mortal  # type: ignore[method-assign]
+    engine._save = save_then_crash  # type: ignore[method-assign]
     try:
         async with asyncio.timeout(10):
             await engine.run()
@@ -221,54 +220,51 @@ async def live(store: StateStore, feeds: dict[str, Half], entries: int) -> Engin
 @pytest.mark.proof(part="kills", ci=True)
 @settings(deadline=None, max_examples=15)
 @given(ends=st.lists(st.integers(1, 12), max_size=4), seed=st.integers(0, 1000))
-def test_an_engine_with_two_feeds_that_is_killed_again_and_again_tells_each_page_once(
-    ends: list[int], seed: int
-) -> None:
-    """Two feeds with their own timing in every life: four pages opened, each told once, updates once, nothing lost."""
+def test_an_engine_with_two_feeds_sends_each_page_once_despite_repeated_kills(ends: list[int], seed: int) -> None:
+    """The feeds' timing differs in every run."""
 
-    async def lives() -> None:
+    async def restarts() -> None:
         with tempfile.TemporaryDirectory() as folder, StateStore(Path(folder) / "s") as store:
             for number, end in enumerate([*ends, 12]):
-                await live(store, halves(seed + number), end)
-            told = sorted((page["incident"], page["event"], page["n"]) for page in store.pages(0.0))
-            assert told == sorted(
+                await run_until_killed(store, split_feeds(seed + number), end)
+            sent = sorted((page["incident"], page["event"], page["n"]) for page in store.pages(0.0))
+            assert sent == sorted(
                 [(f"i-{name}{n}", "trigger", 1) for name in ("one", "two") for n in (0, 1)]
                 + [(f"i-one{n}", "update", 1) for n in (0, 1)]
             )
 
-    asyncio.run(lives())
+    asyncio.run(restarts())
 
 
-async def test_judging_goes_on_while_a_collector_is_away(tmp_path: Path) -> None:
-    """All that the living one has is judged; when the other comes back, its entries follow."""
+async def test_evaluation_continues_while_one_collector_is_down(tmp_path: Path) -> None:
+    """Its entries follow when it is back."""
     with StateStore(tmp_path / "s") as store:
-        feeds = halves(1)
+        feeds = split_feeds(1)
         feeds["b"].away = True
-        engine = await live(store, feeds, 4)
+        engine = await run_until_killed(store, feeds, 4)
         assert {one.id for one in store.incidents()} == {"i-one0", "i-one1"}
         states = {one.url: (one.ok, one.error) for one in engine.feeds}
         assert states == {"a": (True, None), "b": (False, "away")}
         assert all(one.since is not None for one in engine.feeds)
         feeds["b"].away = False
-        engine = await live(store, feeds, 12)
+        engine = await run_until_killed(store, feeds, 12)
         assert engine.cursor == 12
         assert {one.id for one in store.incidents()} > {"i-two0", "i-two1"}
 
 
-async def test_a_gap_in_one_feed_is_jumped(tmp_path: Path) -> None:
+async def test_a_gap_in_one_feed_is_skipped(tmp_path: Path) -> None:
     """Entries that one collector no longer has are skipped; nothing else is."""
     with StateStore(tmp_path / "s") as store:
-        feeds = halves(1)
+        feeds = split_feeds(1)
         feeds["b"].gone = 2
-        engine = await live(store, feeds, 10)
+        engine = await run_until_killed(store, feeds, 10)
         assert engine.entries_evaluated == 10
 
 
-async def test_nobody_answers(tmp_path: Path) -> None:
-    """With all collectors away the feed says so, as one collector's does."""
-    feeds = halves(1)
-    for half in feeds.values():
-        half.away = True
+async def test_the_feed_is_unavailable_when_all_collectors_are_down(tmp_path: Path) -> None:
+    feeds = split_feeds(1)
+    for share in feeds.values():
+        share.away = True
     feed = MergedFeed(dict(feeds))
     with pytest.raises(FeedUnavailable, match="away"):
         await feed.read(0, limit=10, wait_seconds=5.0)

@@ -16,7 +16,7 @@ from tests.ports import free_port
 from tests.timing import stopwatch
 
 
-class Reading:
+class FeedReader:
     """Reads the merged feed to its end, again and again."""
 
     def __init__(self, feed: MergedFeed) -> None:
@@ -25,11 +25,11 @@ class Reading:
 
     @property
     def index(self) -> int:
-        """Of the last entry."""
+        """The index of the last entry."""
         return self.entries[-1].cursor if self.entries else 0
 
     async def until(self, wanted: int, *, seconds: float = 10.0) -> float:
-        """Until so many entries have come; how long it took."""
+        """Wait for so many entries, and return how long that took."""
         waited = stopwatch()
         async with asyncio.timeout(seconds):
             while len(self.entries) < wanted:
@@ -44,12 +44,12 @@ async def post(client: Client, host: str, sequences: range) -> None:
 
 
 @pytest.mark.slow
-async def test_two_collectors_one_of_which_goes_and_comes_back(tmp_path: Path) -> None:
-    """All entries of both come once, numbered without holes; while one is away the other's come within a second."""
+async def test_entries_of_two_collectors_arrive_once_while_one_restarts(tmp_path: Path) -> None:
+    """They are numbered without gaps, and the other's entries arrive within a second meanwhile."""
     configs = [CollectorConfig(port=free_port(), data_dir=tmp_path / str(i)) for i in range(2)]
     clients = {f"http://127.0.0.1:{c.port}": CollectorClient(f"http://127.0.0.1:{c.port}") for c in configs}
     feed = MergedFeed(clients)
-    reading = Reading(feed)
+    reading = FeedReader(feed)
     try:
         async with running(configs[0]) as first:
             async with running(configs[1]) as second:
@@ -75,10 +75,10 @@ async def test_two_collectors_one_of_which_goes_and_comes_back(tmp_path: Path) -
             await client.close()
 
 
-async def test_a_reader_that_is_ahead_of_what_the_loop_knows_is_not_told_of_another_ledger(
+async def test_a_reader_ahead_of_the_event_loop_is_not_told_that_the_ledger_was_replaced(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An entry is in the file before the writer's thread has told the loop of it: whoever has read it may ask for the next."""
+    """An entry is in the file before the writer thread notifies the loop, so a reader may already ask for the next."""
     resolve = LedgerWriter._resolve
 
     def with_old_position(writer: LedgerWriter, *arguments) -> None:

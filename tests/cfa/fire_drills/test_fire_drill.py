@@ -39,7 +39,7 @@ from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,
     Receiver,
-    ScriptedJudgement,
+    ScriptedEvaluator,
     entry,
     eventually,
     incident,
@@ -51,12 +51,12 @@ TUESDAY_TEN = 1_764_064_800.0 + 6 * 86_400  # 2025-12-01 was a Monday
 
 
 def drill(at: float = EPOCH, **scope: str) -> Incident:
-    """One that has just begun."""
+    """Return a drill that has just begun."""
     return start_drill(scope or {"region": "local"}, "schedule", at)[-1].incident
 
 
-class Place:
-    """A destination that takes what it gets, or refuses it."""
+class FakeDestination:
+    """A destination that accepts or rejects everything."""
 
     refresh_seconds = None
 
@@ -65,7 +65,7 @@ class Place:
         self.got: list[Notification] = []
 
     async def send(self, notification: Notification, now: float) -> None:
-        """Takes it."""
+        """Accept the notification."""
         self.got.append(notification)
 
     async def close(self) -> None:
@@ -82,7 +82,7 @@ class World:
         self.drills = FireDrillRunner(config or FireDrill(), "local", store, self.own, clock=lambda: self.now)
 
     async def pass_time(self, seconds: float, *, taking: tuple[str, ...] = ("log", "oncall")) -> None:
-        """Looks once a second; whoever is ``taking`` takes what waits for it half a second later."""
+        """Step once a second. Destinations in ``taking`` accept their notifications half a second later."""
         for _ in range(int(seconds)):
             await self.drills.poll()
             for name in taking:
@@ -108,7 +108,7 @@ class World:
         return found
 
 
-def test_the_schedule_is_of_days_and_a_time() -> None:
+def test_a_drill_is_due_on_its_days_and_at_its_time() -> None:
     """Tuesdays at ten: due from then on for an hour, once."""
     config = FireDrill(at="10:00", days=("tue",))
     before, following = scheduled_times(config, EPOCH)
@@ -127,7 +127,7 @@ def test_the_schedule_keeps_its_local_time_when_the_clocks_change() -> None:
     assert (before % 86_400, following % 86_400) == (9 * 3600, 8 * 3600)
 
 
-def test_every_route_has_its_turn() -> None:
+def test_drills_rotate_through_the_routes() -> None:
     """Each drill takes the scope after that of the last one."""
     config = FireDrill(scopes=({"zone": "az1"}, {"table": "orders"}))
     first = next_scope(config, "local", None)
@@ -137,8 +137,8 @@ def test_every_route_has_its_turn() -> None:
     assert next_scope(FireDrill(), "local", None) == {"region": "local"}
 
 
-def test_it_takes_the_route_of_a_real_page() -> None:
-    """A route for availability in az1 leads a drill of az1, too."""
+def test_a_drill_takes_the_route_of_a_real_page() -> None:
+    """A route for availability in az1 also gets a drill for az1."""
     places = (
         Destination(kind="webhook", name="oncall", url="http://127.0.0.1:1"),
         Destination(kind="webhook", name="chat", url="http://127.0.0.1:2"),
@@ -149,7 +149,7 @@ def test_it_takes_the_route_of_a_real_page() -> None:
     assert routes.destinations_for(drill(zone="az1"), "page") == ("log", "oncall")
 
 
-def test_it_is_marked_everywhere() -> None:
+def test_a_drill_is_marked_as_a_test_everywhere() -> None:
     """Headline, summary, labels and id say that it is a test."""
     test = drill()
     labels = alert_labels(test, "local")
@@ -163,15 +163,15 @@ def test_it_is_marked_everywhere() -> None:
     assert test.id.startswith("t-")
 
 
-def test_a_late_page_is_seen_to_be_late_before_the_drill_ends() -> None:
-    """A drill that is shorter than its objective could never fail, so it is refused."""
+def test_a_drill_shorter_than_its_objective_is_rejected() -> None:
+    """It could never fail."""
     with pytest.raises(ValidationError, match="open_seconds"):
         FireDrill(objective_seconds=60, open_seconds=30)
 
 
 @pytest.mark.slow
 async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> None:
-    """It pages and resolves everybody once, has its time to page, and is in no list of what was real."""
+    """Each destination gets one page and one resolve. The drill is timed, and is not listed among real incidents."""
     with StateStore(tmp_path / "cfa.sqlite") as store:
         world = World(store)
         await world.pass_time(29)
@@ -187,8 +187,8 @@ async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> Non
         assert len(store.fire_drills(10)) == 1
 
 
-async def test_a_page_that_does_not_arrive_in_time_is_a_ticket_until_a_drill_is_in_time(tmp_path: Path) -> None:
-    """The ticket opens with the objective, not with the end; what was never taken is given up; the next good drill ends it."""
+async def test_a_late_drill_opens_a_ticket_until_a_drill_is_on_time(tmp_path: Path) -> None:
+    """The ticket opens when the objective is missed. Undelivered messages are abandoned."""
     with StateStore(tmp_path / "cfa.sqlite") as store:
         world = World(store)
         await world.pass_time(59, taking=("log",))
@@ -204,8 +204,7 @@ async def test_a_page_that_does_not_arrive_in_time_is_a_ticket_until_a_drill_is_
         assert (world.last["passed"], store.open_incidents()) == (True, [])
 
 
-async def test_a_late_drill_that_somebody_resolved_stays_so_until_the_next(tmp_path: Path) -> None:
-    """The same drill opens no second ticket; the next one that is late does."""
+async def test_a_resolved_ticket_reopens_only_for_the_next_late_drill(tmp_path: Path) -> None:
     with StateStore(tmp_path / "cfa.sqlite") as store:
         world = World(store)
         await world.pass_time(62, taking=("log",))
@@ -221,8 +220,8 @@ async def test_a_late_drill_that_somebody_resolved_stays_so_until_the_next(tmp_p
         assert [one.scope for one in store.open_incidents()] == [ticket.scope]
 
 
-async def test_a_real_page_goes_first(tmp_path: Path) -> None:
-    """A drill waits for the end of a real page, and one that is on ends when a real one comes."""
+async def test_a_real_page_takes_priority_over_a_drill(tmp_path: Path) -> None:
+    """A drill waits for a real page to end, and a running drill ends when one opens."""
     with StateStore(tmp_path / "cfa.sqlite") as store:
         world = World(store)
         world.real()
@@ -236,8 +235,7 @@ async def test_a_real_page_goes_first(tmp_path: Path) -> None:
         assert world.last["ended_because"] == "a_real_page_goes_first"
 
 
-def test_an_acknowledgement_ends_it() -> None:
-    """Somebody was reached: that is all there was to know."""
+def test_an_acknowledgement_ends_a_drill() -> None:
     test = drill()
     assert end_drill_if_due(FireDrill(), test, (), EPOCH + 10) is None
     answered = end_drill_if_due(FireDrill(), replace(test, acknowledged_at=EPOCH + 9), (), EPOCH + 10)
@@ -245,8 +243,7 @@ def test_an_acknowledgement_ends_it() -> None:
     assert answered.incident.closed_reason == "acknowledged"
 
 
-def test_a_drill_that_was_cut_short_says_nothing_of_who_had_no_time() -> None:
-    """Neither in time nor late: no ticket follows from it."""
+def test_an_interrupted_drill_counts_as_neither_on_time_nor_late() -> None:
     test = replace(drill(), state="closed", closed_at=EPOCH + 5)
     waits = DrillDelivery(destination="oncall", delivered_at=None)
     assert in_time(FireDrill(), test, waits, EPOCH + 900) is None
@@ -259,8 +256,8 @@ def pending(number: int, one: Incident, at: float = EPOCH) -> PendingNotificatio
     return PendingNotification(number=number, created_at=at, attempts=0, next_at=0.0, notification=notification)
 
 
-def test_a_drill_holds_no_real_page_back() -> None:
-    """Neither before it, nor under way, nor by grouping or the limit that it could have used up."""
+def test_a_drill_delays_no_real_page() -> None:
+    """It uses up neither the grouping window nor the rate limit."""
     pace = Pacer(can_batch=True, group_seconds=30.0, most_per_minute=1)
     test, real = pending(1, drill()), pending(2, incident("real"))
     assert pace.choose([test, real], (), EPOCH)[0] == [(real,)]
@@ -276,8 +273,8 @@ async def ask(config: CfaConfig, path: str, **body: str) -> tuple[int, Any]:
         return answer.status, await answer.json()
 
 
-async def test_a_drill_now(tmp_path: Path) -> None:
-    """Over HTTP: begun by somebody, taken by a webhook within the second, timed, and over when it is acknowledged."""
+async def test_a_drill_can_be_started_over_http(tmp_path: Path) -> None:
+    """A webhook gets it within a second. It is timed, and ends when it is acknowledged."""
     collector, receiver = FakeCollector(), Receiver()
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", name="oncall", url=f"{hook_url}/hook"))
@@ -302,13 +299,13 @@ async def test_a_drill_now(tmp_path: Path) -> None:
     assert 'cfa_fire_drill_in_time{destination="oncall"} 1.0' in metrics
 
 
-async def test_no_drill_beside_a_real_page(tmp_path: Path) -> None:
-    """Whoever asks for one is told which page is open."""
+async def test_a_drill_is_refused_while_a_real_page_is_open(tmp_path: Path) -> None:
+    """The error names the page."""
     collector = FakeCollector()
     async with serving(collector.application()) as feed_url:
         config = config_for(tmp_path, feed_url)
         ready = asyncio.Event()
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
             await ready.wait()
             collector.append(entry(1), entry(2, "trigger", "one"))
             await eventually((tmp_path / "pages.log").exists)

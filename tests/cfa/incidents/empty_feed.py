@@ -1,14 +1,14 @@
-"""A feed without entries."""
+"""A collector without entries."""
 
 import asyncio
 
 from fivenines_core.wire.series import FeedEntry
 
 
-class Quiet:
+class EmptyFeed:
     """A collector that has nothing."""
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """Waits."""
+        """Wait forever."""
         await asyncio.sleep(3600)
         return []

@@ -7,16 +7,16 @@ from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, incide
 from cfa.statistics.objective import failure_ratio_upper_bound
 
 
-def test_every_pair_has_an_answer() -> None:
-    """Every state takes every signal; what is not in the table changes nothing and tells nobody."""
+def test_every_state_accepts_every_signal() -> None:
+    """A pair that is not in the table changes nothing and sends nothing."""
     for state in AlarmState:
         for signal in AlarmSignal:
             found = transition(state, signal, paged=True)
             assert (state, signal) in TRANSITIONS or (found.state is state and not found.events)
 
 
-def test_what_differs_has_another_id() -> None:
-    """Incidents of one second share no id, however alike their scopes read, and none is longer than receivers take."""
+def test_incidents_of_the_same_second_have_different_ids() -> None:
+    """This holds for similar scopes too, and no id is too long for receivers."""
     scopes: list[tuple[dict[str, str], str]] = [
         *(({"table": name}, "customer") for name in ("shop.orders", "shop-orders", "shop/orders", "shop--orders")),
         *(({"table": "t" * 254 + last}, "customer") for last in "ab"),
@@ -35,8 +35,7 @@ def test_what_differs_has_another_id() -> None:
     assert incident_id(1_795_000_200.0, {"zone": "az1"}) == "i-20261118-111000-zone-az1"
 
 
-def test_a_page_goes_out_once() -> None:
-    """Whoever was paged is not paged again for the same alarm."""
+def test_an_alarm_pages_only_once() -> None:
     assert transition(AlarmState.OK, AlarmSignal.PAGE, paged=False).events == ("opened", "paged")
     assert transition(AlarmState.ALARM, AlarmSignal.PAGE, paged=True).events == ()
 
@@ -49,45 +48,42 @@ def test_a_ticket_pages_nobody() -> None:
 
 
 def test_a_page_is_always_resolved() -> None:
-    """Out of every state in which people wait, the end is told."""
+    """Every state in which somebody was paged leads to a resolution."""
     for state in (AlarmState.ALARM, AlarmState.INSUFFICIENT_DATA):
         found = transition(state, AlarmSignal.CLEAR, paged=True)
         assert found.state is AlarmState.OK
         assert found.events == ("closed",)
 
 
-def test_blind_alarms_stay() -> None:
-    """Without data an alarm neither closes nor pages."""
+def test_an_alarm_without_data_neither_closes_nor_pages() -> None:
     assert transition(AlarmState.ALARM, AlarmSignal.BLIND, paged=True).state is AlarmState.INSUFFICIENT_DATA
     assert transition(AlarmState.INSUFFICIENT_DATA, AlarmSignal.PAGE, paged=False).events == ()
 
 
 @pytest.mark.parametrize(("share", "needed"), [(1.0, 46), (0.1, 138), (0.02, 230), (0.01, 460), (0.0014, 3_289)])
-def test_successes_needed(share: float, needed: int) -> None:
-    """The rarer the failures were, the more successes must speak for the end."""
+def test_rarer_failures_need_more_successes_to_resolve(share: float, needed: int) -> None:
     assert successes_needed(share) == pytest.approx(needed, abs=1)
 
 
-def test_an_end_called_too_early_asks_for_more_the_next_time() -> None:
-    """Each return multiplies what may be by chance by a tenth."""
+def test_a_premature_resolution_makes_the_next_one_stricter() -> None:
+    """Each return divides the accepted chance of error by ten."""
     assert successes_needed(0.1, returns=1) == pytest.approx(1.5 * successes_needed(0.1), rel=0.01)
     assert successes_needed(0.1, returns=2) == pytest.approx(2.0 * successes_needed(0.1), rel=0.01)
 
 
 def test_successes_bound_the_share_that_may_still_fail() -> None:
-    """The rule of three: three hundred successes and no failure leave at most one in a hundred; nothing asked leaves all."""
+    """By the rule of three, 300 successes without a failure leave at most 1 %. No attempts leave 100 %."""
     assert failure_ratio_upper_bound(299) == pytest.approx(0.01, rel=0.01)
     assert failure_ratio_upper_bound(0) == 1.0
 
 
-def test_what_a_broader_incident_takes_over_is_folded() -> None:
-    """The narrower one ends as folded: whoever was paged for it is released, with the reason."""
+def test_an_incident_absorbed_by_a_broader_one_ends_as_folded() -> None:
+    """Whoever was paged for it gets a resolution with that reason."""
     assert transition(AlarmState.ALARM, AlarmSignal.FOLD, paged=True).events == ("folded",)
     assert transition(AlarmState.ALARM, AlarmSignal.FOLD, paged=False).events == ("folded",)
 
 
-def test_flapping_closes_less_and_less_easily() -> None:
-    """Each return makes the alarm wait longer before it closes."""
+def test_each_return_makes_an_alarm_wait_longer_to_close() -> None:
     waits = [quiet_seconds_needed(n) for n in range(9)]
     assert waits == sorted(waits)
     assert waits[0] == 8
@@ -95,7 +91,7 @@ def test_flapping_closes_less_and_less_easily() -> None:
 
 
 @pytest.mark.parametrize(
-    ("quiet", "successes", "attempts", "well", "reason"),
+    ("quiet", "successes", "attempts", "is_region_healthy", "reason"),
     [
         (7.9, 1_000, 100, True, None),
         (8.0, 46, 10, True, None),
@@ -107,9 +103,16 @@ def test_flapping_closes_less_and_less_easily() -> None:
         (170.0, 3, 3, True, "quiet"),
     ],
 )
-def test_clearing(quiet: float, successes: int, attempts: int, well: bool, reason: str | None) -> None:
-    """An alarm closes on enough successes, or when nobody asks there any more and the region is well."""
+def test_an_alarm_closes_on_enough_successes_or_when_its_scope_is_no_longer_probed(
+    quiet: float, successes: int, attempts: int, is_region_healthy: bool, reason: str | None
+) -> None:
+    """In the second case, the region must be healthy."""
     found = clear_reason(
-        quiet=quiet, successes=successes, failure_ratio=1.0, returns=0, recent_attempts=attempts, region_healthy=well
+        quiet=quiet,
+        successes=successes,
+        failure_ratio=1.0,
+        returns=0,
+        recent_attempts=attempts,
+        region_healthy=is_region_healthy,
     )
     assert found == reason

@@ -83,11 +83,11 @@ def test_a_shop_that_fails_by_itself_pages(needed, shop_from, faults, by):
 
 
 @pytest.mark.parametrize(("needed", "others"), [("db", {}), ("store", {"store": {}})])
-def test_tables_that_it_does_not_need_explain_nothing(needed, others):
+def test_tables_that_the_shop_does_not_need_explain_nothing(needed, others):
     assert len(TableStory(needed, table="canary", **others).play(33, (20, 99), (20, 99, ENDPOINTS))) == 2
 
 
-def test_a_muted_page_stands_for_no_other():
+def test_a_muted_page_does_not_suppress_another():
     story = TableStory("store")
     story.maintain("fips", 100, "endpoint")
     assert [is_shop for is_shop, _ in story.play(33, (20, 99), (20, 99, ["fips"]))] == [True]

@@ -46,16 +46,16 @@ def test_each_window_begins_at_its_local_time_and_lasts_its_hour(
 @pytest.mark.slow
 def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -> None:
     """A clock that is set back afterwards does not move the windows."""
-    judge = Evaluator(CfaConfig())
-    mute = judge.triage.mutes["m"] = repeating(START - 70 * 86_400, "weekly", seconds=20)
-    judge = Evaluator.restore(judge.config, judge.snapshot())
+    evaluator = Evaluator(CfaConfig())
+    mute = evaluator.triage.mutes["m"] = repeating(START - 70 * 86_400, "weekly", seconds=20)
+    evaluator = Evaluator.restore(evaluator.config, evaluator.snapshot())
     entries = list(feed(25, lambda second, service, *_: service == "shop" and second > 2))
-    (page,) = [event for entry in entries for event in judge.step(entry) if event.event == "paged"]
+    (page,) = [event for entry in entries for event in evaluator.step(entry) if event.event == "paged"]
     assert (int(page.at - START), page.reason) == (20, "maintenance_ended")
-    judge.step(replace(entries[-1], received_at=START - 3600, readings=()))
-    assert (judge.at, judge.triage.mutes) == (START - 3600, {"m": mute})
+    evaluator.step(replace(entries[-1], received_at=START - 3600, readings=()))
+    assert (evaluator.at, evaluator.triage.mutes) == (START - 3600, {"m": mute})
 
 
 def test_a_window_in_a_snapshot_of_version_8_happens_once() -> None:
-    judge = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
-    assert [len(judge.triage.active_mutes(1_764_000_001 + days * 86_400)) for days in (0, 1, 7)] == [1, 0, 0]
+    evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
+    assert [len(evaluator.triage.active_mutes(1_764_000_001 + days * 86_400)) for days in (0, 1, 7)] == [1, 0, 0]

@@ -29,7 +29,7 @@ from cfa.incidents.triage import Evidence, Triage
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.incidents.empty_feed import Quiet
+from tests.cfa.incidents.empty_feed import EmptyFeed
 from tests.cfa.on_call import OnCall, older_message
 from tests.cfa.shell_world import EPOCH, incident
 from tests.cfa.world import START, World, path_errors, router_errors
@@ -70,15 +70,14 @@ def mute(scope: dict[str, str], **changes: Any) -> Mute:
         ({"region": "local"}, {"router": "az1-router-1"}, True),
     ],
 )
-def test_a_mute_explains_only_what_lies_wholly_inside_it(
+def test_a_mute_covers_only_scopes_wholly_inside_it(
     muted: dict[str, str], scope: dict[str, str], explained: bool
 ) -> None:
     """zone=az1 explains the zone, an endpoint in it and its router, never the region or an endpoint everywhere."""
     assert mute(muted).applies_to("page", ("read", "write"), place(scope)) is explained
 
 
-def test_a_mute_of_writes_or_of_tickets_explains_no_more_than_that() -> None:
-    """Reads beside the writes, or a page instead of a ticket, are more than was muted."""
+def test_a_mute_of_writes_or_of_tickets_covers_nothing_more() -> None:
     one = incident(operations=("write",), severity="ticket")
     narrow = mute({"zone": "az1"}, operations=("write",), severity="ticket")
     assert narrow.applies_to(one.severity, one.operations, place(one.scope))
@@ -98,8 +97,8 @@ def test_a_mute_of_writes_or_of_tickets_explains_no_more_than_that() -> None:
         ({"operations": ("scan",)}, "operations are read and write"),
     ],
 )
-def test_a_mute_that_would_not_do_what_is_meant_is_refused(changes: dict[str, Any], problem: str) -> None:
-    """Unknown keys, no end, too long: each with the reason."""
+def test_an_invalid_mute_is_rejected_with_the_reason(changes: dict[str, Any], problem: str) -> None:
+    """The cases are unknown keys, no end, and too long a duration."""
     assert problem in str(validate_mute(replace(mute({"zone": "az1"}), **changes), EPOCH))
 
 
@@ -113,7 +112,7 @@ def event(name: str, at: float, **changes: Any) -> IncidentEvent:
     return IncidentEvent(incident=one, event=name, at=EPOCH + at, reason="r")  # type: ignore[arg-type]
 
 
-class Desk:
+class TriageRig:
     """Triage, and a destination behind it. ``latest`` has the events of the latest step."""
 
     def __init__(self, *mutes: Mute) -> None:
@@ -122,17 +121,17 @@ class Desk:
 
     def step(self, at: float, *events: IncidentEvent) -> list[tuple[str, str | None]]:
         """Return the events that leave triage at this second, each with the kind of its message."""
-        return self.told(self.triage.process_events(events, EPOCH + at))
+        return self.deliver(self.triage.process_events(events, EPOCH + at))
 
-    def told(self, events: Iterable[IncidentEvent]) -> list[tuple[str, str | None]]:
+    def deliver(self, events: Iterable[IncidentEvent]) -> list[tuple[str, str | None]]:
         """Pass events to the destination, and return each with the kind of its message."""
         self.latest = list(events)
         return [(one.event, self._on_call.kind(one)) for one in self.latest]
 
 
-def test_a_muted_page_is_owed_and_told_when_the_silence_ends() -> None:
-    """Nobody is told while it lasts; when it ends and the incident is open, the page goes out; its end is told."""
-    one = Desk(mute({"zone": "az1"}))
+def test_a_muted_page_is_sent_when_the_silence_ends() -> None:
+    """Its resolution is sent too."""
+    one = TriageRig(mute({"zone": "az1"}))
     assert one.step(2, event("paged", 1), event("updated", 2)) == [
         ("muted", None),
         ("updated", None),
@@ -145,9 +144,8 @@ def test_a_muted_page_is_owed_and_told_when_the_silence_ends() -> None:
     assert one.step(101, event("closed", 101, state="closed")) == [("closed", "resolve")]
 
 
-def test_what_is_over_before_its_silence_was_never_told() -> None:
-    """Neither its page nor its end."""
-    one = Desk(mute({"zone": "az1"}))
+def test_an_incident_that_ends_within_its_silence_sends_nothing() -> None:
+    one = TriageRig(mute({"zone": "az1"}))
     one.step(1, event("paged", 1))
     assert one.step(9, event("closed", 9, state="closed")) == [("closed", None)]
     assert one.step(200) == []
@@ -155,16 +153,16 @@ def test_what_is_over_before_its_silence_was_never_told() -> None:
 
 def test_an_incident_that_outgrows_its_silence_pages_at_once() -> None:
     """The change that makes it broader sends the page, once."""
-    one = Desk(mute({"zone": "az1"}))
+    one = TriageRig(mute({"zone": "az1"}))
     one.step(1, event("paged", 1))
     grown = one.step(5, event("updated", 5, scope={"region": "local"}))
     assert grown == [("updated", "trigger"), ("paged", None)]
     assert one.latest[-1].reason == "broader_than_silence"
 
 
-def test_the_end_is_told_to_whoever_was_paged_whatever_is_silenced_by_then() -> None:
+def test_whoever_was_paged_gets_the_resolution_despite_a_later_silence() -> None:
     """A silence made after the page mutes updates, not the resolve."""
-    one = Desk()
+    one = TriageRig()
     one.step(1, event("paged", 1))
     assert one.step(2, event("updated", 2)) == [("updated", "update")]
     one.triage.mutes["s-1"] = mute({"zone": "az1"})
@@ -174,13 +172,13 @@ def test_the_end_is_told_to_whoever_was_paged_whatever_is_silenced_by_then() -> 
 
 
 def test_an_acknowledgement_stays_until_the_next_page() -> None:
-    """Who took it is part of the incident; when it is opened again, somebody must take it anew."""
-    one = Desk()
+    """A reopened incident must be acknowledged again."""
+    one = TriageRig()
     one.step(1, event("paged", 1))
     took = one.triage.apply_action(
         OperatorAction(kind="acknowledge", by="bob", subject="i-one", text="mine"), EPOCH + 2
     )
-    assert one.told(took) == [("acknowledged", "update")]
+    assert one.deliver(took) == [("acknowledged", "update")]
     assert took[0].incident.acknowledged_by == "bob"
     assert took[0].incident.timeline[-1].note == "mine"
     one.step(4, event("closed", 3, state="closed"), event("reopened", 4, paged_at=None, earlier=EARLIER))
@@ -188,9 +186,9 @@ def test_an_acknowledgement_stays_until_the_next_page() -> None:
     assert (again, one.latest[0].incident.acknowledged_by) == ([("paged", "trigger")], None)
 
 
-def test_the_redundancy_is_spent_elsewhere_only() -> None:
-    """Maintenance of a zone makes every other place page faster, not the zone itself; the evidence is not asked less."""
-    one = Desk(mute({"zone": "az1"}, kind="maintenance"))
+def test_maintenance_of_a_zone_makes_only_other_zones_page_faster() -> None:
+    """The same evidence is still required."""
+    one = TriageRig(mute({"zone": "az1"}, kind="maintenance"))
     assert one.triage.is_redundancy_reduced({"zone": "az2"}, EPOCH + 1)
     assert not one.triage.is_redundancy_reduced({"router": "az1-router-1"}, EPOCH + 1)
     assert not one.triage.is_redundancy_reduced({"zone": "az2"}, EPOCH + 100)
@@ -200,8 +198,7 @@ def test_the_redundancy_is_spent_elsewhere_only() -> None:
     assert not hasattr(REDUCED_REDUNDANCY_THRESHOLDS, "log_threshold")
 
 
-def test_refusals_say_what_to_do() -> None:
-    """Each has a word for programs and a sentence for people."""
+def test_rejected_actions_have_an_error_code_and_a_remedy() -> None:
     known = {"i-one": incident(), "i-old": incident("old", state="closed", closed_reason="recovered")}
     mutes = {"s-1": mute({"zone": "az1"})}
 
@@ -237,52 +234,52 @@ def feed() -> tuple[FeedEntry, ...]:
 
 def script(seed: int) -> list[tuple[int, OperatorAction]]:
     """Actions, each after the entry at an index."""
-    dice, entries = random.Random(seed), feed()
+    rng, entries = random.Random(seed), feed()
     first = incident_id(START + 10, {"router": "az1-router-1"})
     actions = [
-        OperatorAction(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + dice.uniform(9, 40))),
+        OperatorAction(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + rng.uniform(9, 40))),
         OperatorAction(kind="mute", by="ann", subject="m-1", mute=mute({"zone": "az1"}, id="m-1", kind="maintenance", starts_at=START, ends_at=START + 60)),
         OperatorAction(kind="expire", by="ann", subject="s-1"),
         OperatorAction(kind="acknowledge", by="bob", subject=first),
         OperatorAction(kind="note", by="bob", subject=first, text="hm"),
         OperatorAction(kind="resolve", by="bob", subject=first),
     ]  # fmt: skip
-    places = sorted(dice.randrange(len(entries)) for _ in actions)
+    places = sorted(rng.randrange(len(entries)) for _ in actions)
     return list(zip(places, actions, strict=True))
 
 
-def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
+def run_with_kills(kills: list[tuple[int, int]], seed: int) -> list[Any]:
     """All events of the feed with the script's actions; killed at (entry, how many snapshots to go back)."""
     entries, todo = feed(), script(seed)
     journal: list[RecordedAction] = []
-    judge, events, index = Evaluator(CfaConfig()), {}, 0
-    snapshots = [(0, judge.snapshot())]
+    evaluator, events, index = Evaluator(CfaConfig()), {}, 0
+    snapshots = [(0, evaluator.snapshot())]
     kills = sorted(kills)
     reached = 0
     while index < len(entries):
         if kills and index >= kills[0][0]:
             _, back = kills.pop(0)
             index, data = snapshots[max(0, len(snapshots) - 1 - back)]
-            judge = Evaluator.restore(CfaConfig(), data)
-        acting = ActionQueue(judge)
-        acting.load_for_replay([one for one in journal if one.number > judge.triage.applied])
+            evaluator = Evaluator.restore(CfaConfig(), data)
+        acting = ActionQueue(evaluator)
+        acting.load_for_replay([one for one in journal if one.number > evaluator.triage.applied])
         stop = min(kills[0][0] if kills else len(entries), len(entries))
         while index < stop or (not kills and index < len(entries)):
             entry = entries[index]
             acting.replay(entry.cursor)
             while todo and todo[0][0] <= index and index >= reached:
-                at = judge.at
+                at = evaluator.at
                 _, action = todo.pop(0)
-                if judge.check_action(action, at) is None:
+                if evaluator.check_action(action, at) is None:
                     recorded, more = acting.perform(action, after=entry.cursor - 1, at=at)
                     journal.append(recorded)
                     events[index, 0, recorded.number] = more
-            found = judge.step(entry)
+            found = evaluator.step(entry)
             assert events.setdefault((index, 1, 0), found) == found
             index += 1
             reached = max(reached, index)
             if index % 97 == 0:
-                snapshots.append((index, judge.snapshot()))
+                snapshots.append((index, evaluator.snapshot()))
         snapshots = [one for one in snapshots if one[0] <= index]
         if kills and index >= len(entries):
             break
@@ -292,41 +289,44 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_entries_and_actions_replayed_from_any_snapshot_give_the_same_events(seed: int) -> None:
-    """Killed twice anywhere, restored from any older snapshot: the journaled actions fall in the same places, every event is equal."""
-    dice = random.Random(seed)
-    calm = judged([], seed)
-    torn = judged([(dice.randrange(100, len(feed())), dice.randrange(3)) for _ in range(2)], seed)
-    assert torn == calm
-    assert {"opened", "closed"} <= {one.event for one in calm}
+    """The engine is killed twice at any point, and restored from any older snapshot."""
+    rng = random.Random(seed)
+    baseline = run_with_kills([], seed)
+    torn = run_with_kills([(rng.randrange(100, len(feed())), rng.randrange(3)) for _ in range(2)], seed)
+    assert torn == baseline
+    assert {"opened", "closed"} <= {one.event for one in baseline}
 
 
-async def test_an_action_is_durable_when_it_is_answered(tmp_path: Path) -> None:
-    """Killed right after the answer, without any later snapshot, the next life knows the silence; sent again, it is refused."""
+async def test_an_action_is_durable_once_it_is_confirmed(tmp_path: Path) -> None:
+    """The engine is killed directly after its response.
+
+    After the restart it has the silence, and rejects a duplicate.
+    """
     wanted = OperatorAction(
         kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9)
     )
     wanted = replace(wanted, mute=replace(wanted.mute, starts_at=4e9 - 60))  # type: ignore[type-var]
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine._snapshot_due = lambda: False  # type: ignore[method-assign]
-        life = asyncio.ensure_future(engine.run())
+        task = asyncio.ensure_future(engine.run())
         assert isinstance(await engine.act(wanted), RecordedAction)
         engine._uncommitted = True  # no farewell: it is killed
-        life.cancel()
+        task.cancel()
         with pytest.raises(asyncio.CancelledError):
-            await life
+            await task
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
-        life = asyncio.ensure_future(engine.run())
+        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+        task = asyncio.ensure_future(engine.run())
         again = await engine.act(wanted)
         assert getattr(again, "reason", None) == "exists"
-        life.cancel()
+        task.cancel()
         with pytest.raises(asyncio.CancelledError):
-            await life
+            await task
 
 
-async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: Path) -> None:
-    """A broken pager path: acknowledged, noted, resolved in the store. A table's incident: journaled, and its lane is woken."""
+async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path: Path) -> None:
+    """One about a broken destination is changed in the store. One about a table is journaled for the bulk runner."""
     path = incident("pager", category="monitoring", scope={"destination": "oncall"}, side="server")
     table, over = incident("table", scope={"table": "orders"}), incident("over", state="closed", closed_at=EPOCH + 9)
     with StateStore(tmp_path / "s") as store:
@@ -334,14 +334,16 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
         store.apply(
             Commit(cursor=0, received_at=0.0, incidents=kept, notifications=(older_message(path, "log"),)), EPOCH
         )
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(
+            CfaConfig(), store, EmptyFeed(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100
+        )
         woken: list[int] = []
 
         async def acted() -> None:
             woken.append(len(store.actions_after(0)))
 
         engine.counter_incidents, engine.on_action = lambda: [table], acted
-        life = asyncio.ensure_future(engine.run())
+        task = asyncio.ensure_future(engine.run())
 
         async def act(kind: Any, subject: str, text: str = "") -> str | None:
             found = await engine.act(OperatorAction(kind=kind, by="ann", subject=subject, text=text))
@@ -371,15 +373,14 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
         assert await act("acknowledge", "i-over") == "not_open"
         assert await act("resolve", "i-nobodys") == "catching_up"
         assert woken == [1, 2, 3, 4]
-        life.cancel()
+        task.cancel()
         with pytest.raises(asyncio.CancelledError):
-            await life
+            await task
 
 
-async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
-    """Incidents of tables are open incidents."""
+async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> None:
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine.counter_incidents = lambda: [incident("table", scope={"table": "orders"})]
         registry = CollectorRegistry()
         outbox = Outbox(store, ())
@@ -388,7 +389,7 @@ async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
 
 
 @given(st.text(max_size=20), st.text(max_size=20))
-def test_any_text_is_either_refused_or_stays_as_it_is(by: str, text: str) -> None:
+def test_any_text_is_either_rejected_or_stored_unchanged(by: str, text: str) -> None:
     """A note has a text, and an author whose name can be printed."""
     action = OperatorAction(kind="note", by=by, subject="i-one", text=text)
     if validate_fields(action, EPOCH) is None:
@@ -400,14 +401,16 @@ def test_any_text_is_either_refused_or_stays_as_it_is(by: str, text: str) -> Non
 @pytest.mark.slow
 @pytest.mark.parametrize("share", ["1", "0.3"])
 def test_a_failure_elsewhere_pages_faster_during_maintenance(share: str) -> None:
-    """A router of az2 that fails wholly, or three times in ten, while az1 is under maintenance: sooner than on other days."""
+    """A router of az2 fails wholly, or three times in ten, while az1 is under maintenance."""
     after = {}
     for window in (True, False):
         world = World()
         router_errors(world, 10, 40, "az2-router-1", share)
-        judge = Evaluator(CfaConfig())
+        evaluator = Evaluator(CfaConfig())
         if window:
-            judge.triage.mutes["m-1"] = mute({"zone": "az1"}, kind="maintenance", starts_at=START, ends_at=START + 90)
-        events = (one for entry in world.run(30) for one in judge.step(entry))
+            evaluator.triage.mutes["m-1"] = mute(
+                {"zone": "az1"}, kind="maintenance", starts_at=START, ends_at=START + 90
+            )
+        events = (one for entry in world.run(30) for one in evaluator.step(entry))
         after[window] = next(one.at for one in events if one.event == "paged")
     assert after[True] < after[False]

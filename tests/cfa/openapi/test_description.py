@@ -16,7 +16,7 @@ from cfa.standby.pair import PairMember
 from cfa.state.database import StateStore
 from fivenines_core.wire.api_requests import MuteBody
 from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.incidents.empty_feed import Quiet
+from tests.cfa.incidents.empty_feed import EmptyFeed
 from tests.cfa.openapi import reference
 
 TOKEN = "a-token-of-twenty-chars"
@@ -25,7 +25,7 @@ TOKEN = "a-token-of-twenty-chars"
 @asynccontextmanager
 async def engine_of(story: Story, folder):
     async def collectors(*_):
-        return Quiet()
+        return EmptyFeed()
 
     async def no_points(_):
         return web.json_response([])

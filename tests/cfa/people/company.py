@@ -53,7 +53,7 @@ class Reply(NamedTuple):
         """Return the decoded body."""
         return json.loads(self.text)
 
-    def says(self, status, words):
+    def has_status_and_text(self, status, words):
         """Return whether it has this status and these words."""
         return self.status == status and words in html.unescape(self.text)
 
@@ -94,7 +94,7 @@ class Company(Site):
         cfa["pair"] = {"name": "a", "peer": self.engine_url, "token_file": files["pair"]}
         self.story = Story(services, teams=teams, notify={"webhook": f"{url}/hook"}, cfa=cfa)
         self.config = self.story.config.cfa.model_copy(update={"data_dir": self.folder})
-        self.stack.push_async_callback(self._life.aclose)
+        self.stack.push_async_callback(self._engine_stack.aclose)
         await self._boot()
         if "login" in settings:
             settings["login"] = settings["login"] | {"token_file": files["operator"]}
@@ -111,7 +111,7 @@ class Company(Site):
     async def _boot(self):
         with patch.object(process, "build", partial(self._build_leader, process.build)):
             await super()._boot()
-        await self._life.enter_async_context(listening(self.alarm.app, "127.0.0.1", self.config.port))
+        await self._engine_stack.enter_async_context(listening(self.alarm.app, "127.0.0.1", self.config.port))
 
     def _build_leader(self, build, config, store, ports):
         store.track_changes()
@@ -137,10 +137,10 @@ class Company(Site):
 
     async def stand_by(self):
         """Serve the standby's application in place of the active engine's, and return it."""
-        await self._life.aclose()
-        self.store = self._life.enter_context(StateStore(self.folder / "cfa.sqlite"))
+        await self._engine_stack.aclose()
+        self.store = self._engine_stack.enter_context(StateStore(self.folder / "cfa.sqlite"))
         app = PairMember(self.config, self.store, None, build_access(self.config))._build_standby_app()
-        await self._life.enter_async_context(listening(app, "127.0.0.1", self.config.port))
+        await self._engine_stack.enter_async_context(listening(app, "127.0.0.1", self.config.port))
         return app
 
     async def wait(self, seconds, *failing):
@@ -191,9 +191,9 @@ class Company(Site):
     async def tap(self, link, headers=None):
         """Open a link, and press its button."""
         shown = await self.console("GET", link, headers)
-        assert shown.says(200, ">Acknowledge</button>"), shown.text
+        assert shown.has_status_and_text(200, ">Acknowledge</button>"), shown.text
         done = await self.console("POST", link, headers)
-        assert done.says(200, "Acknowledged"), done.text
+        assert done.has_status_and_text(200, "Acknowledged"), done.text
 
     def acknowledged(self):
         """Return who has acknowledged each alert that fires."""

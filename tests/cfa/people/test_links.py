@@ -13,7 +13,7 @@ PING = f"/ping/{TOKENS['job']}"
 
 async def has_ended(company, link):
     replies = [await company.console(method, link) for method in ("GET", "POST")]
-    return all(reply.says(410, "ended with its outage") for reply in replies)
+    return all(reply.has_status_and_text(410, "ended with its outage") for reply in replies)
 
 
 async def test_only_the_button_acknowledges_and_only_once(company):
@@ -23,8 +23,8 @@ async def test_only_the_button_acknowledges_and_only_once(company):
         assert (reply.status, reply.headers.get("Set-Cookie")) == (200, None)
     assert await company.actions() == []
     await company.tap(link)
-    assert (await company.console("GET", link)).says(200, "Already acknowledged")
-    assert (await company.console("POST", link)).says(409, "acknowledged already")
+    assert (await company.console("GET", link)).has_status_and_text(200, "Already acknowledged")
+    assert (await company.console("POST", link)).has_status_and_text(409, "acknowledged already")
     assert await company.actions() == [("acknowledge", OPS)]
     await company.wait(3_700, "db")
     assert not company.mailbox.mails
@@ -47,7 +47,7 @@ async def test_an_altered_link_is_refused(company):
     of_other_team = f"{company.link('web').split('.')[0]}.{signature}"
     for altered in (link[:-1], f"{link}0", f"{link}é", payload, f"{payload}A.{signature}", of_other_team):
         for method in ("GET", "POST"):
-            assert (await company.console(method, altered)).says(404, "cut off, altered or withdrawn")
+            assert (await company.console(method, altered)).has_status_and_text(404, "cut off, altered or withdrawn")
     assert await company.actions() == []
 
 
@@ -57,7 +57,7 @@ async def test_a_link_expires_after_a_day_and_a_reminder_has_a_new_one(company):
     assert (await company.console("GET", link)).status == 200
     company.skip(60)
     for method in ("GET", "POST"):
-        assert (await company.console(method, link)).says(410, "has expired")
+        assert (await company.console(method, link)).has_status_and_text(410, "has expired")
     (reminder,) = links_in([each for each in company.got["ops"] if "REMINDER" in str(each)])
     await company.tap(reminder)
     assert company.acknowledged() == {"db": OPS}
@@ -66,7 +66,7 @@ async def test_a_link_expires_after_a_day_and_a_reminder_has_a_new_one(company):
 async def test_in_a_shared_incident_each_team_sees_and_acknowledges_its_own(company):
     failing = ("db", "queue", "blog")
     link = await company.page(*failing)
-    assert company.heard("hook") == ["trigger blog,db,queue"]
+    assert company.received("hook") == ["trigger blog,db,queue"]
     assert "blog" not in (await company.console("GET", link)).text.partition("<a ")[0]
     await company.tap(company.link("web"))
     assert company.acknowledged() == {"blog": WEB}
@@ -77,7 +77,7 @@ async def test_in_a_shared_incident_each_team_sees_and_acknowledges_its_own(comp
     assert company.acknowledged() == {"blog": WEB, "db": OPS, "queue": OPS}
 
 
-async def test_a_link_covers_what_rode_along_with_its_page(company):
+async def test_a_link_covers_the_other_services_named_in_its_page(company):
     await company.run(3, "db")
     link = await company.page("db", "queue", "blog")
     assert "queue" not in str(company.got["ops"])
@@ -87,7 +87,7 @@ async def test_a_link_covers_what_rode_along_with_its_page(company):
     assert company.acknowledged() == {"db": OPS, "queue": OPS}
 
 
-async def test_a_tap_quiets_the_teams_own_follower_until_it_outlasts_its_cause(company):
+async def test_a_tap_covers_the_teams_own_follower_until_it_outlasts_its_cause(company):
     link = await company.page("db")
     await company.run(20, "db")
     await company.run(30, "db", "api", "shop")

@@ -13,7 +13,7 @@ async def test_a_sign_in_link_works_once_and_for_a_day(company):
     link, spare = await company.invite("ann"), await company.invite("ann")
     company.skip(DAY - 1)
     shown = await company.console("GET", link)
-    assert shown.says(200, "as ann (operator)")
+    assert shown.has_status_and_text(200, "as ann (operator)")
     assert "Set-Cookie" not in shown.headers
     replies = await asyncio.gather(*(company.console("POST", link) for _ in range(2)))
     assert sorted(reply.status for reply in replies) == [303, 410]
@@ -21,7 +21,7 @@ async def test_a_sign_in_link_works_once_and_for_a_day(company):
     for path, status, words in ((link, 410, "used already"), (spare, 410, "has expired"), (spare[:-1], 404, "altered")):
         for method in ("GET", "POST"):
             reply = await company.console(method, path)
-            assert reply.says(status, words)
+            assert reply.has_status_and_text(status, words)
             assert "fivenines users add" in reply.text
             assert "Set-Cookie" not in reply.headers
 
@@ -38,7 +38,7 @@ async def test_failed_sign_ins_are_limited_for_a_minute(company, monkeypatch):
     session, page = await company.sign_in("ann"), await company.page("db")
     assert [(await company.console("POST", "/signin/wrong")).status for _ in range(10)] == [404] * 10
     for method in ("GET", "POST"):
-        assert (await company.console(method, "/signin/wrong")).says(429, "Try again in a minute")
+        assert (await company.console(method, "/signin/wrong")).has_status_and_text(429, "Try again in a minute")
     await company.tap(page, cookie(session))
     company.skip(60)
     assert (await company.console("POST", "/signin/wrong")).status == 404
@@ -57,17 +57,19 @@ async def test_a_session_ends_after_thirty_idle_days(company):
     assert await company.name_of(busy) == "ann"
     company.skip(1)
     assert [await company.name_of(each) for each in (busy, idle)] == ["ann", None]
-    assert (await company.engine("GET", "/v1/session", authorization(idle))).says(401, "ask for a new sign-in link")
+    assert (await company.engine("GET", "/v1/session", authorization(idle))).has_status_and_text(
+        401, "ask for a new sign-in link"
+    )
 
 
-async def test_signing_out_ends_one_session_and_a_removal_all_for_good(company):
+async def test_signing_out_ends_one_session_and_removing_the_user_ends_all(company):
     phone, laptop, link = await company.sign_in("ann"), await company.sign_in("ann"), await company.invite("ann")
     assert (await company.console("POST", "/api/session/end", cookie(phone))).cookie["max-age"] == "0"
     assert [await company.name_of(each) for each in (phone, laptop)] == [None, "ann"]
     await company.engine("DELETE", "/v1/users/Ann")
     await company.invite("ann")
     assert await company.name_of(laptop) is None
-    assert (await company.console("POST", link)).says(404, "withdrawn")
+    assert (await company.console("POST", link)).has_status_and_text(404, "withdrawn")
 
 
 async def test_a_new_role_holds_at_once_and_another_link_keeps_it(company):
@@ -75,7 +77,7 @@ async def test_a_new_role_holds_at_once_and_another_link_keeps_it(company):
     await company.invite("ann", "viewer")
     await company.invite("ann")
     reply = await company.console("POST", "/api/notices", cookie(session), {"text": "Hello"})
-    assert reply.says(403, "ann is a viewer")
+    assert reply.has_status_and_text(403, "ann is a viewer")
 
 
 async def test_a_session_acts_only_under_its_own_name(company):
@@ -86,13 +88,15 @@ async def test_a_session_acts_only_under_its_own_name(company):
         ("DELETE", f"/v1/silences/{name}?by=bob&by=ann", {"by": "ann"}),
         ("DELETE", f"/v1/silences/{name}", None),
     ):
-        assert (await company.engine(method, path, authorization(session), body)).says(403, "name of the session, ann")
+        assert (await company.engine(method, path, authorization(session), body)).has_status_and_text(
+            403, "name of the session, ann"
+        )
     await company.console("POST", f"/api/silences/{name}/end", cookie(session), {"by": "bob"})
     assert await company.actions() == [("mute", "ann"), ("expire", "ann")]
 
 
 @pytest.mark.parametrize("event", ["restart", "kill", "takeover"])
-async def test_users_sessions_and_links_survive(company, event):
+async def test_users_sessions_and_links_survive_a_restart_or_takeover(company, event):
     used, unused, removed = await company.invite("ann"), await company.invite("bob"), await company.sign_in("eve")
     session, page = (await company.console("POST", used)).cookie.value, await company.page("db", "blog")
     await company.engine("DELETE", "/v1/users/eve")
@@ -112,7 +116,7 @@ async def test_a_restore_keeps_users_and_ends_sessions_and_links(company):
     assert [(user["name"], user["role"]) for user in users] == [("ann", "operator"), ("bob", "viewer")]
     assert await company.name_of(session) is None
     for path in (link, page):
-        assert (await company.console("POST", path)).says(404, "withdrawn")
+        assert (await company.console("POST", path)).has_status_and_text(404, "withdrawn")
     await company.wait(3_700, "db")
     await company.tap(company.link("ops"), cookie(await company.sign_in("ann")))
     assert company.acknowledged() == {"db": "ann"}

@@ -14,16 +14,20 @@ from tests.cfa.service_world import series
 from tests.cfa.world import START
 
 
-def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
-    return ServiceBoard(judge, ServiceCatalogue(judge.config.services), judge.incidents(), judge.at + later)
+def board_of(evaluator: Evaluator, later: float = 0.0) -> ServiceBoard:
+    return ServiceBoard(
+        evaluator, ServiceCatalogue(evaluator.config.services), evaluator.incidents(), evaluator.at + later
+    )
 
 
-def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
-    board = board_of(judge, later)
+def rows(evaluator: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
+    board = board_of(evaluator, later)
     return {board.names[number]: msgspec.to_builtins(board.row(number)) for number in board.order}
 
 
-def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
+def count(evaluator: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
     one, at = replace(series("az1-canary-1", table, table, "az1"), **changes), START + second
     readings = (Reading(series=one, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}),)
-    judge.step(FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings))
+    evaluator.step(
+        FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings)
+    )

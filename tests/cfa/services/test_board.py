@@ -20,13 +20,13 @@ from tests.cfa.world import START
 
 @pytest.fixture
 def shop_fails() -> Evaluator:
-    judge = Evaluator(CfaConfig(services={"invoices": 2}))
+    evaluator = Evaluator(CfaConfig(services={"invoices": 2}))
     for entry in feed(20, lambda second, _, check, __: second >= 10 and check == "shop-orders"):
-        judge.step(entry)
-    return judge
+        evaluator.step(entry)
+    return evaluator
 
 
-def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fails: Evaluator) -> None:
+def test_the_failing_service_comes_first_and_one_without_results_is_unknown(shop_fails: Evaluator) -> None:
     found = rows(shop_fails)
     states = [(name, row["state"]) for name, row in found.items()]
     assert states == [("shop", "failing"), ("invoices", "unknown"), ("carts", "ok"), ("search", "ok")]
@@ -70,43 +70,43 @@ canary: {cadence_seconds: 10 s}
 cfa: {removed: {service=gone: 1}}
 services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example", every: 10 min}]}}
 """
-    judge = Evaluator(parse(text, "file").cfa)
-    assert judge.config.services == {"often": 10, "seldom": 600}
+    evaluator = Evaluator(parse(text, "file").cfa)
+    assert evaluator.config.services == {"often": 10, "seldom": 600}
     for name in ("often", "seldom", "gone"):
-        count(judge, 0, name, 1)
-    count(judge, 499, "other", 0, 1)
-    count(judge, 500, "other", 0, 1)
-    found = {name: (row["state"], row["since"]) for name, row in rows(judge).items()}
+        count(evaluator, 0, name, 1)
+    count(evaluator, 499, "other", 0, 1)
+    count(evaluator, 500, "other", 0, 1)
+    found = {name: (row["state"], row["since"]) for name, row in rows(evaluator).items()}
     assert found == {"often": ("unknown", START), "seldom": ("ok", None), "other": ("degraded", START + 499)}
 
 
 def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> None:
     """Servers and customers count the same requests, which are not added up."""
-    judge, read = Evaluator(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
-    count(judge, 0, "store/a", 70, vantage=Vantage.SERVER)
-    count(judge, 0, "store/b", 30, vantage=Vantage.SERVER)
-    count(judge, 0, "store/a", 55, vantage=Vantage.CUSTOMER)
-    count(judge, 11, "canary", 3, operation=read)
-    count(judge, 11, "second", 4, operation=read)
-    found = {name: (row["kind"], row["state"], row["source"], row["good"]) for name, row in rows(judge).items()}
+    evaluator, read = Evaluator(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
+    count(evaluator, 0, "store/a", 70, vantage=Vantage.SERVER)
+    count(evaluator, 0, "store/b", 30, vantage=Vantage.SERVER)
+    count(evaluator, 0, "store/a", 55, vantage=Vantage.CUSTOMER)
+    count(evaluator, 11, "canary", 3, operation=read)
+    count(evaluator, 11, "second", 4, operation=read)
+    found = {name: (row["kind"], row["state"], row["source"], row["good"]) for name, row in rows(evaluator).items()}
     assert found == {"store": ("service", "ok", "counters", 100), "(store)": ("store", "ok", "canaries", 7)}
-    assert rows(judge, later=400)["store"]["state"] == "unknown"
+    assert rows(evaluator, later=400)["store"]["state"] == "unknown"
 
 
-def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
-    judge = Evaluator(CfaConfig(objectives=Objectives(default=0.99)))
+def test_the_budget_runs_out_when_the_row_predicted() -> None:
+    evaluator = Evaluator(CfaConfig(objectives=Objectives(default=0.99)))
     for hour in range(11):
-        count(judge, hour * 3600, "shop", *((970, 30) if hour == 10 else (1000, 0)))
-    assert rows(judge)["shop"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
+        count(evaluator, hour * 3600, "shop", *((970, 30) if hour == 10 else (1000, 0)))
+    assert rows(evaluator)["shop"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
     for hour in range(11, 15):
-        count(judge, hour * 3600, "shop", 970, 30)
-    assert rows(judge)["shop"]["budget_remaining"] == 0
+        count(evaluator, hour * 3600, "shop", 970, 30)
+    assert rows(evaluator)["shop"]["budget_remaining"] == 0
 
 
 async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
-    judge = Evaluator(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
-    count(judge, 0, "s149", 3, 1)
-    text = (await render_in_chunks(service_metrics(board_of(judge), {}))).decode()
+    evaluator = Evaluator(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
+    count(evaluator, 0, "s149", 3, 1)
+    text = (await render_in_chunks(service_metrics(board_of(evaluator), {}))).decode()
     (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
     assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
     assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text

@@ -48,7 +48,7 @@ async def test_the_worst_check_counts_at_the_quorum_of_locations(settings, secon
     assert await figures(checkout + home, **settings) == (seconds, 900, True)
 
 
-async def test_one_failure_that_its_retry_refutes_is_no_downtime():
+async def test_one_failure_with_a_successful_retry_is_no_downtime():
     assert await figures([row(0, 4, 1), row(0, 1, 0, level=Level.CONFIRM)]) == (0, 300, True)
 
 

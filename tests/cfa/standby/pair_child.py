@@ -8,7 +8,7 @@ from cfa import process as server
 from cfa.config import CfaConfig, Destination
 from cfa.config.destinations import Pair
 from cfa.engine import engine
-from tests.cfa.shell_world import ScriptedJudgement
+from tests.cfa.shell_world import ScriptedEvaluator
 
 if __name__ == "__main__":
     name, data_dir, port, peer, collector, webhook, token_file = sys.argv[1:]
@@ -23,4 +23,4 @@ if __name__ == "__main__":
         destinations=(Destination(kind="webhook", url=webhook),),
         pair=Pair(name=name, peer=f"http://127.77.7.1:{peer}", token_file=Path(token_file), lease_seconds=2),
     )
-    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedJudgement)))
+    asyncio.run(server.run(config, None, server.Ports(evaluator_class=ScriptedEvaluator)))

@@ -56,7 +56,7 @@ def zero_a_leaf(path, text):
     path.write_bytes(data)
 
 
-async def test_what_happens_on_a_full_disk_is_written_down_afterwards(tmp_path):
+async def test_changes_made_on_a_full_disk_are_written_afterwards(tmp_path):
     path = tmp_path / "cfa.sqlite"
     fill(path, 1)
     with StateStore(path) as store:
@@ -74,7 +74,7 @@ async def test_what_happens_on_a_full_disk_is_written_down_afterwards(tmp_path):
 
 
 @pytest.mark.parametrize("before", ["nothing", "stopped", "killed"])
-async def test_it_starts_on_a_full_disk(tmp_path, before):
+async def test_the_database_opens_on_a_full_disk(tmp_path, before):
     path = tmp_path / "cfa.sqlite"
     if before == "stopped":
         fill(path, 1)

@@ -50,11 +50,11 @@ def test_the_builtin_rows_are_those_of_the_workbook() -> None:
     ],
 )
 def test_both_windows_must_burn(added: list[tuple[float, int, int]], expected: int) -> None:
-    """What has ended, or is within the budget, or was never observed meets no rule."""
+    """A failure that has ended, is within the budget or was never observed meets no rule."""
     assert burn_rate_severities(windows(*added), ALLOWED, RULES)[0].tolist() == [expected, 0]
 
 
-def test_a_window_that_is_not_kept_is_added_up() -> None:
+def test_a_window_that_is_not_stored_is_summed_from_buckets() -> None:
     """Two hours and three days are sums of buckets; a month is the hours since its first, as far as they are kept."""
     found = windows((60, 1, 0), (6_800, 2, 0), (7_800, 4, 0), (200_000, 8, 0), (300_000, 16, 0))
     assert found.counts_over(7_200)[0, 0, 0] == 3
@@ -63,8 +63,7 @@ def test_a_window_that_is_not_kept_is_added_up() -> None:
     assert (month[0, 0, 0], whole) == (31, True)
 
 
-def test_the_month_ends_and_the_thirty_first_is_not_whole() -> None:
-    """The first hour of a month has nothing of the last one; on the 31st the first is not kept any more."""
+def test_the_monthly_window_resets_and_lacks_its_first_day_on_the_thirty_first() -> None:
     found = windows((60, 5, 0))
     december = 1_764_547_200.0
     found.advance(december + 60)
@@ -73,16 +72,16 @@ def test_the_month_ends_and_the_thirty_first_is_not_whole() -> None:
 
 
 def events(rules: str) -> list[tuple[str, str]]:
-    """What is told of a slow burn over ten minutes."""
+    """Return the events of a slow burn over ten minutes."""
     world = World(seed=3, background=0.0014)
     FAULTS["endpoint_errors"](world, 20.0, 1.0, endpoint="fips")
-    judgement = Evaluator(CfaConfig(burn_rate_rules=rules))
-    return [(e.event, e.reason) for entry in world.run(120) for e in judgement.step(entry)]
+    evaluator = Evaluator(CfaConfig(burn_rate_rules=rules))
+    return [(e.event, e.reason) for entry in world.run(120) for e in evaluator.step(entry)]
 
 
 @pytest.mark.slow
-def test_only_where_they_are_wanted() -> None:
-    """With the rules a second of errors is a page for burn_rate; without, nobody is told of it."""
+def test_burn_rate_rules_apply_only_where_configured() -> None:
+    """With the rules, a second of errors pages for burn_rate. Without them, nothing is sent."""
     assert ("paged", "burn_rate") in events("builtin")
     assert not [e for e in events("none") if e[0] == "paged" or e[1] == "burn_rate"]
 

@@ -32,20 +32,20 @@ def feed(*what: tuple[float, Reading]) -> list[FeedEntry]:
     ]  # fmt: skip
 
 
-def judged(entries: list[FeedEntry]) -> Evaluator:
-    judgement = Evaluator(CfaConfig())
+def evaluator_after(entries: list[FeedEntry]) -> Evaluator:
+    evaluator = Evaluator(CfaConfig())
     for entry in entries:
-        judgement.step(entry)
-    return judgement
+        evaluator.step(entry)
+    return evaluator
 
 
-def counted(judgement: Evaluator) -> Any:
-    judgement.statistics.windows.advance(judgement.at)
-    return judgement.statistics.windows.sums.sum(axis=(0, 1, 2)).tolist()
+def counted(evaluator: Evaluator) -> Any:
+    evaluator.statistics.windows.advance(evaluator.at)
+    return evaluator.statistics.windows.sums.sum(axis=(0, 1, 2)).tolist()
 
 
-CALM = [(i, reading("az2-canary-1", START + i, good=5)) for i in range(10)]
-FAILED = [*CALM, (10.1, reading("az1-canary-1", START + 10, bad=1))]
+HEALTHY = [(i, reading("az2-canary-1", START + i, good=5)) for i in range(10)]
+FAILED = [*HEALTHY, (10.1, reading("az1-canary-1", START + 10, bad=1))]
 BURST = [
     *FAILED,
     (10.2, reading("az2-canary-1", START + 10.1, bad=1, level=Level.CONFIRM)),
@@ -55,7 +55,7 @@ BURST = [
 
 def test_windows_and_matrix_are_the_same_with_and_without_a_burst() -> None:
     """Extra samples taken because of a failure would make every availability look worse than it was."""
-    without, with_burst = judged(feed(*FAILED)), judged(feed(*BURST))
+    without, with_burst = evaluator_after(feed(*FAILED)), evaluator_after(feed(*BURST))
     assert counted(without) == counted(with_burst)
     rows = [{**row, "at": 0} for row in with_burst.statistics.matrix.view(START + 11, 1e-4)]
     assert rows == [{**row, "at": 0} for row in without.statistics.matrix.view(START + 11, 1e-4)]
@@ -63,26 +63,25 @@ def test_windows_and_matrix_are_the_same_with_and_without_a_burst() -> None:
 
 def test_a_confirming_failure_is_evidence() -> None:
     """Another host's failure weighs more than none; a confirming success weighs for the place."""
-    alone = judged(feed(*FAILED)).statistics.evidence.log_evidence().max()
-    confirmed = judged(feed(*FAILED, BURST[-2])).statistics.evidence.log_evidence().max()
-    contradicted = judged(feed(*FAILED, BURST[-1])).statistics.evidence.log_evidence().max()
+    alone = evaluator_after(feed(*FAILED)).statistics.evidence.log_evidence().max()
+    confirmed = evaluator_after(feed(*FAILED, BURST[-2])).statistics.evidence.log_evidence().max()
+    contradicted = evaluator_after(feed(*FAILED, BURST[-1])).statistics.evidence.log_evidence().max()
     assert contradicted <= alone < confirmed
 
 
-def test_taking_a_hosts_word_back_takes_nothing_from_windows_that_was_never_in_them() -> None:
-    """A recused host's confirming attempts were not counted, so they are not subtracted."""
-    judgement = judged(feed(*BURST))
-    before = counted(judgement)
-    rows = judgement.statistics.attempts.rows()
-    judgement.statistics.retract(rows[rows["confirm"]])
-    assert counted(judgement) == before
+def test_distrusting_a_host_does_not_subtract_its_confirmation_probes() -> None:
+    """They were never counted."""
+    evaluator = evaluator_after(feed(*BURST))
+    before = counted(evaluator)
+    rows = evaluator.statistics.attempts.rows()
+    evaluator.statistics.retract(rows[rows["confirm"]])
+    assert counted(evaluator) == before
 
 
-def test_a_snapshot_remembers_which_attempts_were_asked_for() -> None:
-    """And goes on from there."""
-    judgement = judged(feed(*BURST))
-    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
+def test_a_snapshot_remembers_which_attempts_were_confirmations() -> None:
+    evaluator = evaluator_after(feed(*BURST))
+    again = Evaluator.restore(CfaConfig(), evaluator.snapshot())
     assert (
-        again.statistics.attempts.rows()["confirm"].tolist() == judgement.statistics.attempts.rows()["confirm"].tolist()
+        again.statistics.attempts.rows()["confirm"].tolist() == evaluator.statistics.attempts.rows()["confirm"].tolist()
     )
     assert any(again.statistics.attempts.rows()["confirm"])

@@ -49,17 +49,16 @@ def test_the_report_has_a_figure_of_attempts_and_one_of_calls() -> None:
 
 
 @pytest.mark.parametrize("vantage", [Vantage.CUSTOMER, Vantage.CANARY])
-def test_calls_and_customers_are_not_taken_for_servers_or_attempts(vantage: Vantage) -> None:
-    """A customer's counts are no server's word, and a canary's calls are no attempts of it."""
-    judgement = Evaluator(CfaConfig())
-    judgement.step(entry(1000.0, Level.CALL, good=3, bad=7, vantage=vantage))
-    assert not judgement.servers.recent_counts
-    assert "server" not in {str(VANTAGES[one]) for one in judgement.require_counters().counter_set.table_index.vantage}
-    assert len(judgement.statistics.attempts.rows()) == 0
+def test_calls_and_customers_are_not_mistaken_for_attempts_or_servers(vantage: Vantage) -> None:
+    evaluator = Evaluator(CfaConfig())
+    evaluator.step(entry(1000.0, Level.CALL, good=3, bad=7, vantage=vantage))
+    assert not evaluator.servers.recent_counts
+    assert "server" not in {str(VANTAGES[one]) for one in evaluator.require_counters().counter_set.table_index.vantage}
+    assert len(evaluator.statistics.attempts.rows()) == 0
 
 
-def test_what_was_not_heard_of_customers_is_told_and_is_no_unwatched_minute() -> None:
-    """Dropped events stand in the coverage by their count; canaries were not meant to watch there."""
+def test_dropped_customer_events_are_reported_but_are_no_unobserved_time() -> None:
+    """The coverage gives their count."""
     lost = UnobservedRow(
         host="csm", zone="", endpoint="csm", connection=Connection.POOLED, operation=OperationClass.CHECK,
         start=WEEK.start, reason="csm_dropped", count=7,

@@ -117,7 +117,7 @@ def test_change_point() -> None:
     assert evidence.change_point(0, 0) == (1_000.0, 10, 0)
 
 
-def test_threshold_follows_the_promise() -> None:
+def test_the_threshold_follows_the_false_page_rate() -> None:
     """Ten times fewer false pages cost ln 10 of evidence."""
     evidence = detector(1e-4)
     assert evidence.log_threshold(0.1) - evidence.log_threshold(1.0) == pytest.approx(log(10))

@@ -94,10 +94,10 @@ def test_expected_evidence_is_at_most_the_number_of_updates(again: float) -> Non
 
 
 @pytest.mark.slow
-def test_looking_closely_at_what_has_failed_breaks_no_promise() -> None:
-    """Whoever asks a cell five times after each of its failures, and else another: E[M] ≤ updates still holds, in both and in the whole.
+def test_extra_probes_after_a_failure_keep_the_false_alarm_bound() -> None:
+    """A cell is probed five times after each failure.
 
-    Where to look next follows from the past alone, and that is all that the argument needs.
+    E[M] ≤ updates still holds, because the choice depends only on the past.
     """
     p0, series, rng = 0.05, 20_000, np.random.default_rng(12)
     evidence = SequentialTest()
@@ -151,8 +151,11 @@ evidences = st.lists(st.floats(-5, 40), min_size=1, max_size=30).map(np.array)
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(evidences)
-def test_lent_strength_is_the_e_d_bh_rule(log_m: np.ndarray) -> None:
-    """Exactly the k* largest are reported, k* the largest k with M_(k) ≥ A / k; whoever passes alone passes still."""
+def test_combined_evidence_follows_the_e_d_bh_rule(log_m: np.ndarray) -> None:
+    """Exactly the k* largest are reported, k* being the largest k with M_(k) ≥ A / k.
+
+    One that passes alone still passes.
+    """
     log_a = 24.0
     ordered = np.sort(log_m)[::-1]
     best = max((k for k in range(1, len(ordered) + 1) if ordered[k - 1] >= log_a - log(k)), default=0)
@@ -164,21 +167,21 @@ def test_lent_strength_is_the_e_d_bh_rule(log_m: np.ndarray) -> None:
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(evidences)
-def test_lent_strength_never_exceeds_what_all_have_together(log_m: np.ndarray) -> None:
-    """Something is reported only when the sum of all evidence reaches A: the promise holds whatever nodes have in common."""
+def test_combined_evidence_never_exceeds_the_sum(log_m: np.ndarray) -> None:
+    """Something is reported only when the sum of all evidence reaches A, so the bound holds for dependent nodes too."""
     log_a = 24.0
     if (log_m >= shared_threshold(log_m, log_a)).any():
         assert np.exp(log_m).sum() >= exp(log_a) * (1 - 1e-9)
 
 
-def test_successes_from_before_the_change_do_not_speak_against_it() -> None:
-    """Two successes of the second in which everything began to fail, told after the failures, cost almost nothing."""
+def test_successes_from_before_the_change_do_not_weaken_the_evidence() -> None:
+    """Two successes from the second in which the outage began arrive after its failures."""
     dated, undated = SequentialTest(), SequentialTest()
-    for evidence, asked in ((dated, 100.0), (undated, None)):
+    for evidence, probed_at in ((dated, 100.0), (undated, None)):
         evidence.reserve([1e-4])
         for n, at in enumerate((100.4, 100.7, 101.0)):
             evidence.add_failures(NODE, 0, evidence.host_index(str(n)), 1, at)
-        evidence.add_successes(np.array([[2, 0]]), evidence.host_index("2"), 101.1, requested_at=asked)
+        evidence.add_successes(np.array([[2, 0]]), evidence.host_index("2"), 101.1, requested_at=probed_at)
     assert dated.log_evidence()[0, 0] > undated.log_evidence()[0, 0] + 2
     before = dated.log_evidence()[0, 0]
     dated.add_successes(np.array([[2, 0]]), 2, 102.1, requested_at=101.0)

@@ -42,22 +42,20 @@ def weigh(
         ("observer_zone", 60.0, "ticket"),
     ],
 )
-def test_sustained_failure(kind: str, span: float, severity: str) -> None:
-    """Half failing pages after seconds, in the storage layer only after longer than a fail-over; witnesses never."""
+def test_a_sustained_failure_pages(kind: str, span: float, severity: str) -> None:
+    """Half failing pages within seconds. The storage layer must outlast a failover, and observers never page."""
     assert weigh(kind, run(span))[0] == severity
 
 
-def test_evidence_alone_is_a_ticket() -> None:
-    """Certain but immaterial failures are for office hours."""
+def test_a_significant_but_small_failure_is_a_ticket() -> None:
     assert weigh("region", run(30, failures=10, attempts=100)) == ("ticket", "evidence_without_materiality")
 
 
-def test_materiality_alone_is_a_watch() -> None:
-    """What looks bad but may be chance is only watched."""
+def test_a_large_but_insignificant_failure_is_only_watched() -> None:
     assert weigh("zone", run(3), evidence=10.0) == ("watch", "not_enough_evidence")
 
 
-def test_budget_pages() -> None:
+def test_spending_two_percent_of_the_budget_pages() -> None:
     """Two percent of the month's budget gone pages, however small the share."""
     partial = run(30, failures=10, attempts=100)
     assert weigh("endpoint", partial, burned=0.02) == ("page", "evidence_and_budget_burned")
@@ -65,18 +63,17 @@ def test_budget_pages() -> None:
 
 
 def test_a_run_that_ended_does_not_page() -> None:
-    """What has healed wakes nobody."""
     assert weigh("zone", run(5, ended=True))[0] == "ticket"
 
 
 def test_wrong_answers_page_by_count() -> None:
-    """One wrong answer is a doubt, two are a page, or one each of two hosts."""
+    """One wrong response is only a doubt. Two page, from one host or from two."""
     assert weigh("partition", None, evidence=0.0, wrong=1, wrong_hosts=1)[0] is None
     assert weigh("partition", None, evidence=0.0, wrong=2, wrong_hosts=1) == ("page", "wrong_answers")
     assert weigh("observer", None, evidence=0.0, wrong=9, wrong_hosts=1)[0] == "ticket"
 
 
-def test_few_attempts_are_judged_by_their_lower_bound() -> None:
+def test_few_attempts_are_assessed_by_their_lower_bound() -> None:
     """Two of three is not half; nine of nine is."""
     assert not run(3, failures=2, attempts=3).fails_at_least(0.5)
     assert run(3, failures=9, attempts=9).fails_at_least(0.5)
@@ -96,40 +93,39 @@ def test_successes_between_failures_break_the_run() -> None:
     assert (found.first_at, found.last_at, found.ended) == (T + 4, T + 6, False)
 
 
-def test_few_successes_between_failures_do_not() -> None:
-    """Fewer are what luck may bring while half still fails."""
+def test_few_successes_between_failures_do_not_break_the_run() -> None:
+    """They can happen by chance while half still fails."""
     found = latest_failure_run(*rows([(0, 9), (4, 0), (4, 0), (0, 9)]), T + 5)
     assert found is not None
     assert found.first_at == T
 
 
-def test_success_before_the_failure_does_not_count() -> None:
-    """The first second, half of it from before the failure, does not spoil the share."""
+def test_successes_before_the_failure_do_not_count() -> None:
+    """Half of the first second precedes the failure, and must not lower the ratio."""
     found = latest_failure_run(*rows([(20, 2), (0, 9), (0, 9), (0, 9)]), T + 6)
     assert found is not None
     assert (found.failures, found.attempts) == (27, 27)
 
 
 def test_a_recovery_ends_the_run() -> None:
-    """Enough successes after the last failure, old enough to be all, mean that it is over."""
+    """It takes enough successes after the last failure, old enough that no result is outstanding."""
     seconds = [(0, 9), (0, 9), *[(9, 0)] * 8]
     found = latest_failure_run(*rows(seconds), T + 10)
     assert found is not None
     assert found.ended
 
 
-def test_no_failure_is_no_run() -> None:
-    """Nothing failed."""
+def test_without_failures_there_is_no_run() -> None:
     assert latest_failure_run(*rows([(9, 0)] * 3), T + 3) is None
 
 
-def test_budget_burned() -> None:
+def test_the_burned_budget_follows_from_the_failures_and_the_rate() -> None:
     """96 failures at 72 attempts a second and 99.99 % cost half a percent of the 30-day budget."""
     assert budget_burned(96, 96, 1e-4, 72.0) == pytest.approx(0.005, rel=0.05)
 
 
 def test_a_second_full_of_failures_is_not_waited_for() -> None:
-    """What has as many failures as a settled second had attempts is settled, although its successes may still be to come."""
+    """It has as many failures as a complete second had attempts, so late successes hardly matter."""
     found = latest_failure_run(*rows([(0, 3), (0, 3), (0, 3)]), T + 2.7)
     assert found is not None
     assert (found.failures, found.attempts) == (9, 9)

@@ -13,28 +13,26 @@ def row(matrix: StatusMatrix, at: float, cell: tuple[str, ...]) -> dict[str, Any
     return next(r for r in matrix.view(at, 1e-4) if tuple(r[name] for name in names) == cell)
 
 
-def heard(matrix: StatusMatrix, first: float, last: float) -> None:
+def report_each_second(matrix: StatusMatrix, first: float, last: float) -> None:
     """The quick cell answers each second."""
     for second in range(int(first), int(last) + 1):
         matrix.advance(second)
         matrix.add(matrix.cell_index(QUICK), second, (1, 0, 0, 0))
 
 
-def test_after_a_zones_return_a_seldom_cell_is_waited_for_two_cadences_and_then_missed() -> None:
-    """It was answered before the zone went; the zone is back; its turn comes within a minute, or it is missed."""
+def test_after_a_zones_return_a_rarely_probed_cell_is_missed_after_two_intervals() -> None:
     matrix = StatusMatrix({"control": 30.0})
     matrix.add(matrix.cell_index(SLOW), 1000, (1, 0, 0, 0))
-    heard(matrix, 1000, 1010)
+    report_each_second(matrix, 1000, 1010)
     assert row(matrix, 1200.0, SLOW)["due_in_seconds"] == 0.0  # the zone is silent: missed like everything in it
-    heard(matrix, 1300, 1302)
+    report_each_second(matrix, 1300, 1302)
     assert row(matrix, 1302.0, SLOW)["verdict"] == "unobserved"
     assert row(matrix, 1302.0, SLOW)["due_in_seconds"] == 2 * 30.0 + GRACE_SECONDS - 2
-    heard(matrix, 1303, 1380)
+    report_each_second(matrix, 1303, 1380)
     assert row(matrix, 1380.0, SLOW)["due_in_seconds"] == 0.0
 
 
-def test_a_quick_cell_has_no_such_patience() -> None:
-    """Silence of what is asked every second or two is a gap at once."""
+def test_a_frequently_probed_cell_is_missed_at_once() -> None:
     matrix = StatusMatrix({"control": 30.0})
     matrix.cell_index(QUICK)
     matrix.add(matrix.cell_index(SLOW), 1000, (1, 0, 0, 0))
@@ -42,11 +40,11 @@ def test_a_quick_cell_has_no_such_patience() -> None:
     assert row(matrix, 1001.0, SLOW)["due_in_seconds"] == 0.0
 
 
-def test_who_was_heard_since_when_survives_a_snapshot() -> None:
-    """And a gap is a gap only when it is longer than some seconds."""
+def test_the_start_of_each_cells_reporting_survives_a_snapshot() -> None:
+    """A gap counts only if it is longer than a few seconds."""
     matrix = StatusMatrix({"control": 30.0})
     matrix.cell_index(SLOW)
-    heard(matrix, 1000, 1005)
+    report_each_second(matrix, 1000, 1005)
     matrix.add(matrix.cell_index(QUICK), 1005 + RETURN_SECONDS, (1, 0, 0, 0))
     again = StatusMatrix({"control": 30.0})
     again.load(matrix.state())

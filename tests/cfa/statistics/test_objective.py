@@ -17,8 +17,7 @@ from cfa.statistics.objective import (
 )
 
 
-def test_no_data_is_neither_nothing_nor_all() -> None:
-    """Without data there is no availability, no burn rate, no budget, and the verdict says so."""
+def test_no_data_gives_no_availability_burn_rate_or_budget() -> None:
     assert availability(0, 0) is burn_rate(0, 0, 1e-4) is budget_remaining(0, 0, 1e-4) is None
     assert verdict(0, 0, 1e-4) is cell_verdict(0, 0, 1e-4) is Verdict.UNOBSERVED
     assert all(isnan(x) for x in jeffreys_interval(0, 0))
@@ -34,14 +33,15 @@ def test_no_data_is_neither_nothing_nor_all() -> None:
         (9_990, 10, Verdict.BREACH),
     ],
 )
-def test_verdict_of_a_window(good: int, bad: int, expected: Verdict) -> None:
-    """A window is ok only on enough attempts, and in breach only when chance would hardly do it."""
+def test_a_windows_verdict_needs_enough_attempts_and_a_significant_breach(
+    good: int, bad: int, expected: Verdict
+) -> None:
     assert verdict(good, bad, 1e-4) is expected
 
 
 @pytest.mark.parametrize(("objective", "one_in"), [(0.9, 10), (0.995, 200), (0.9999, 10_000), (0.999999, 1_000_000)])
 def test_exactly_at_the_objective_is_met(objective: float, one_in: int) -> None:
-    """Whoever fails as often as is allowed has spent the budget to the last and no more; with one more failure it is overspent."""
+    """The budget is then exactly spent, and one more failure overspends it."""
     allowed = Objective(objective, {}).allowed()
     for bad in (1, 7, 3_000_000):
         good = bad * (one_in - 1)
@@ -62,8 +62,7 @@ def test_exactly_at_the_objective_is_met(objective: float, one_in: int) -> None:
         (28, 2, Verdict.BREACH),
     ],
 )
-def test_verdict_of_a_cell(good: int, bad: int, expected: Verdict) -> None:
-    """A minute of one cell is in breach with the second failure, in doubt with the first."""
+def test_a_cell_is_in_doubt_after_one_failure_and_in_breach_after_two(good: int, bad: int, expected: Verdict) -> None:
     assert cell_verdict(good, bad, 1e-4) is expected
 
 
@@ -71,8 +70,7 @@ def test_verdict_of_a_cell(good: int, bad: int, expected: Verdict) -> None:
     ("failures", "attempts", "low", "high"),
     [(0, 300, 0, 8.3e-3), (3, 300, 2.82e-3, 2.64e-2), (26, 2_592_000, 6.7e-6, 1.45e-5)],
 )
-def test_jeffreys(failures: int, attempts: int, low: float, high: float) -> None:
-    """The Jeffreys interval has the known figures."""
+def test_the_jeffreys_interval_matches_known_values(failures: int, attempts: int, low: float, high: float) -> None:
     assert jeffreys_interval(failures, attempts) == pytest.approx((low, high), rel=0.02)
 
 
@@ -92,7 +90,7 @@ def test_a_table_may_have_its_own_objective() -> None:
     assert objective.allowed("canary") == objective.allowed() == pytest.approx(1e-4)
 
 
-def test_burn_and_budget() -> None:
+def test_burn_rate_and_remaining_budget_follow_from_the_counts() -> None:
     """Two failures of 10,000 at 99.99 % burn the budget twice as fast as allowed, and overspend it by one."""
     assert burn_rate(9_998, 2, 1e-4) == pytest.approx(2)
     assert budget_remaining(9_998, 2, 1e-4) == pytest.approx(-1)

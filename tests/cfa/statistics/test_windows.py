@@ -40,8 +40,7 @@ def test_windows_equal_a_recount(steps: list[tuple[float, float, int]]) -> None:
         assert windows.sums[window, 0, 0, 0] == naive(added, now, window)
 
 
-def test_what_is_taken_back_leaves_no_trace() -> None:
-    """Counts added and taken back leave every window as it was, now and later."""
+def test_subtracted_counts_leave_no_trace() -> None:
     windows = RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5, 2))
@@ -77,8 +76,8 @@ def test_excluded_counts_leave_the_windows_and_come_back(seen: list[tuple[int, i
     assert (windows.sums[3:] == other.sums[3:]).all()
 
 
-def test_what_was_never_heard_cannot_be_excluded() -> None:
-    """An alarm engine that began hours after the interval has nothing to take out, and nothing to bring back."""
+def test_counts_that_were_never_received_cannot_be_excluded() -> None:
+    """An engine that started hours after the interval has nothing to subtract or restore."""
     windows = RollingWindows()
     windows.advance(START + 7_200)
     windows.add(START + 7_200, counts(5, 1))
@@ -88,8 +87,7 @@ def test_what_was_never_heard_cannot_be_excluded() -> None:
         assert (windows.sums == before).all()
 
 
-def test_room_for_new_nodes() -> None:
-    """Nodes that appear later find room, and the old ones keep their counts."""
+def test_new_nodes_can_be_added_and_old_ones_keep_their_counts() -> None:
     windows = RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5))

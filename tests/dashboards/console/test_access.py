@@ -22,8 +22,10 @@ async def test_a_trusted_proxy_names_operators_and_viewers(tmp_path):
     async with company_in(tmp_path, private=True, login=LOGIN) as company:
         readers = (ANN, BOB, {}, ANN | {"X-User": ""})
         assert [(await company.console("GET", "/api/status", each)).status for each in readers] == [200, 200, 401, 401]
-        assert (await company.console("POST", "/api/notices", BOB, NOTICE)).says(403, "bob is a viewer")
-        assert (await company.console("GET", "/", [*ANN.items(), *BOB.items()])).says(403, "with one name")
+        assert (await company.console("POST", "/api/notices", BOB, NOTICE)).has_status_and_text(403, "bob is a viewer")
+        assert (await company.console("GET", "/", [*ANN.items(), *BOB.items()])).has_status_and_text(
+            403, "with one name"
+        )
         assert (await company.engine("POST", "/v1/notices", ANN, NOTICE)).status == 401
         for headers in (ANN, TOKEN):
             await company.console("POST", "/api/notices", headers, NOTICE)
@@ -34,7 +36,9 @@ async def test_a_user_header_from_another_address_is_refused(tmp_path):
     async with company_in(tmp_path, login=LOGIN | {"trusted_proxies": "192.0.2.1"}) as company:
         for method, path in (("GET", "/"), ("GET", "/api/session"), ("POST", "/api/notices")):
             reply = await company.console(method, path, ANN | {"X-Forwarded-For": "192.0.2.1"}, NOTICE)
-            assert reply.says(403, "X-User came from 127.0.0.1, which is not in console.login.trusted_proxies")
+            assert reply.has_status_and_text(
+                403, "X-User came from 127.0.0.1, which is not in console.login.trusted_proxies"
+            )
         assert await company.actions() == []
 
 
@@ -58,7 +62,7 @@ async def test_a_write_from_another_origin_is_refused(tmp_path):
         for path, headers in writes:
             for origin in OTHER_ORIGINS:
                 reply = await company.console("POST", path, headers | origin, NOTICE)
-                assert reply.says(403, "other sites may not write"), (path, origin)
+                assert reply.has_status_and_text(403, "other sites may not write"), (path, origin)
         assert await company.actions() == []
         for path, headers in writes:
             assert (await company.console("POST", path, headers | {"Origin": company.console_url}, NOTICE)).status < 400

@@ -26,7 +26,7 @@ def story():
     return story
 
 
-def test_an_outage_has_the_one_duration(story):
+def test_an_outage_has_the_same_duration_everywhere(story):
     story.run(40, down("shop"))
     assert (story.states(), story.outages()) == ({"db": "operational", "shop": "disrupted"}, [("shop", 10, None)])
     ongoing = story.summary().incidents[0]
@@ -62,7 +62,7 @@ def test_the_outages_of_a_partial_failure_add_up_to_its_downtime(story):
     assert summary.services[0].downtime_seconds == outage.downtime_seconds < outage.duration_seconds
 
 
-def test_a_minority_of_locations_is_no_state_and_colours_no_day():
+def test_a_failing_minority_of_locations_changes_neither_the_state_nor_the_day():
     story = StatusStory({"shop": {}}, locations=("az1", "az2", "az3"))
     story.run(150, lambda probe: probe.location == "az3")
     story.counts = {"shop": {TODAY: (300, 150)}}
@@ -73,7 +73,7 @@ def test_a_minority_of_locations_is_no_state_and_colours_no_day():
 
 
 @pytest.mark.parametrize(("exclude", "seconds"), [(True, (20, 30)), (False, (50, 0))])
-def test_only_an_excluded_window_takes_out_downtime(story, exclude, seconds):
+def test_only_an_excluded_window_reduces_downtime(story, exclude, seconds):
     story.plan(30, scope={"service": "db,sh*"}, repeat="daily", exclude=exclude)
     story.run(50, down("shop"))
     story.run(30)
@@ -129,7 +129,7 @@ def test_an_expiring_certificate_affects_no_customer():
     assert not affects_customers(incident(severity="ticket", operations=(), evidence=IncidentEvidence()))
 
 
-def test_availability_says_since_when_in_the_time_zone():
+def test_availability_gives_its_start_date_in_the_time_zone():
     story = StatusStory({"shop": {}}, time_zone="Asia/Tokyo")
     story.run(5)
     (shop,) = story.summary().services

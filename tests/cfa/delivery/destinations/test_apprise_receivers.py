@@ -80,7 +80,7 @@ async def test_a_corrected_url_gets_the_page_that_waited(ntfy):
     assert ntfy.headings["corrected"] == ["PAGE"]
 
 
-async def test_a_page_that_reached_nobody_is_still_for_all(ntfy):
+async def test_a_page_that_reached_nobody_is_retried_for_all_receivers(ntfy):
     ntfy.refusals["healthy"] = 502, ""
     assert (await ntfy.refused(outage()[0])).only == ()
 
@@ -94,7 +94,7 @@ async def test_a_hanging_receiver_delays_no_page_for_the_others(ntfy):
     await sending
 
 
-async def test_a_pause_is_only_for_the_receiver_that_asked(ntfy):
+async def test_retry_after_pauses_only_the_receiver_that_sent_it(ntfy):
     ntfy.refusals["broken"] = 429, '{"retry_after": 200}'
     for page in copies(outage()[0], 2):
         assert len((await ntfy.refused(page)).only) == 1
@@ -131,7 +131,7 @@ async def test_later_messages_reach_the_healthy_receiver_and_the_broken_one_catc
     assert ntfy.headings == {"healthy": ["PAGE", "UPDATE", "RESOLVED"], "broken": ["RESOLVED"]}
 
 
-def test_a_long_backlog_for_one_receiver_leaves_room_for_news():
+def test_a_long_backlog_for_one_receiver_does_not_block_new_messages():
     page, _, resolve, _ = outage()
     backlog = [*(replace(page, n=n, only=("ntfy:broken",)) for n in range(2 * MAX_BATCH_SIZE)), resolve]
     rows = [

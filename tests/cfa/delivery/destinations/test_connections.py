@@ -20,19 +20,19 @@ from tests.cfa.mail_server import certificate
 from tests.cfa.shell_world import EPOCH, serving
 
 
-class Door:
-    """A receiver that notes what was asked of whom, and says what it is told to."""
+class RecordingReceiver:
+    """A receiver that records its requests, and gives a configured response."""
 
-    def __init__(self, says: str = "") -> None:
-        self.says = says
+    def __init__(self, reply_text: str = "") -> None:
+        self.reply_text = reply_text
         self.tenants: list[str | None] = []
-        self.asked: list[tuple[str, str | None]] = []
+        self.requests: list[tuple[str, str | None]] = []
 
     async def take(self, request: web.Request) -> web.Response:
-        """Takes everything."""
-        self.asked.append((request.raw_path, request.headers.get("Authorization")))
+        """Accept any request."""
+        self.requests.append((request.raw_path, request.headers.get("Authorization")))
         self.tenants.append(request.headers.get("X-Scope-OrgID"))
-        return web.Response(text=self.says)
+        return web.Response(text=self.reply_text)
 
     def application(self) -> web.Application:
         """For :func:`serving`."""
@@ -41,60 +41,60 @@ class Door:
         return app
 
 
-async def test_an_alertmanager_is_reached_by_login_and_by_an_address_in_a_file(tmp_path: Path) -> None:
-    """Alerts go below the address with user and password, whether it is written down or in a file, with its path or without."""
+async def test_alertmanager_is_reached_with_a_login_and_a_url_from_a_file(tmp_path: Path) -> None:
+    """The URL may be in the configuration or in a file, with or without its path."""
     login = Access(username="fivenines", password_file=written(tmp_path, "pass:wörd", "password"))
-    door = Door()
-    async with serving(door.application()) as url:
+    receiver = RecordingReceiver()
+    async with serving(receiver.application()) as url:
         for address in (url, f"{url}/", written(tmp_path, url), written(tmp_path, f"{url}/api/v2/alerts", "whole")):
             place = AlertmanagerDestination("am", address, CONTEXT, login)
             await place.send(notification(), EPOCH)
             await place.close()
     shown = f"Basic {b64encode('fivenines:pass:wörd'.encode()).decode()}"
-    assert door.asked == [("/api/v2/alerts", shown)] * 4
+    assert receiver.requests == [("/api/v2/alerts", shown)] * 4
 
 
-async def test_mimirs_alertmanager_is_told_the_tenant() -> None:
-    """Below its prefix; without a tenant there is no such header."""
-    door = Door()
-    async with serving(door.application()) as url:
+async def test_mimirs_alertmanager_gets_the_tenant_header() -> None:
+    """Without a tenant there is no such header."""
+    receiver = RecordingReceiver()
+    async with serving(receiver.application()) as url:
         for tenant in ("team-a", ""):
             configured = Destination(kind="alertmanager", url=f"{url}/alertmanager", tenant=tenant)
             place = AlertmanagerDestination("am", configured.url, CONTEXT, configured)
             await place.send(notification(), EPOCH)
             await place.close()
-    assert (door.asked[0][0], door.tenants) == ("/alertmanager/api/v2/alerts", ["team-a", None])
+    assert (receiver.requests[0][0], receiver.tenants) == ("/alertmanager/api/v2/alerts", ["team-a", None])
 
 
-async def test_a_receiver_that_asks_for_a_certificate_gets_ours(tmp_path: Path) -> None:
+async def test_a_receiver_that_requires_a_client_certificate_gets_one(tmp_path: Path) -> None:
     """Without one the handshake fails, and the delivery with it."""
     pem, key = certificate(tmp_path)
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=pem)
     tls.load_cert_chain(pem, key)
     tls.verify_mode = ssl.CERT_REQUIRED
-    door = Door()
-    runner = web.AppRunner(door.application())
+    receiver = RecordingReceiver()
+    runner = web.AppRunner(receiver.application())
     await runner.setup()
     site = web.TCPSite(runner, "127.77.7.1", 0, ssl_context=tls)
     await site.start()
     url = f"https://127.77.7.1:{runner.addresses[0][1]}/"
     try:
-        stranger = WebhookDestination("hook", url, CONTEXT, Access(ca_file=pem))
+        anonymous = WebhookDestination("hook", url, CONTEXT, Access(ca_file=pem))
         with pytest.raises(DeliveryFailed):
-            await stranger.send(notification(), EPOCH)
+            await anonymous.send(notification(), EPOCH)
         known = WebhookDestination("hook", url, CONTEXT, Access(ca_file=pem, certificate_file=pem, key_file=key))
         await known.send(notification(), EPOCH)
-        await stranger.close()
+        await anonymous.close()
         await known.close()
     finally:
         await runner.cleanup()
-    assert len(door.asked) == 1
+    assert len(receiver.requests) == 1
 
 
-async def test_pages_leave_through_the_proxy_of_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The proxy is asked for the whole address; its own password is in no error."""
-    door = Door()
-    async with serving(door.application()) as url:
+async def test_pages_use_the_proxy_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The proxy gets the absolute URL, and its password appears in no error."""
+    receiver = RecordingReceiver()
+    async with serving(receiver.application()) as url:
         monkeypatch.setenv("http_proxy", url)
         place = WebhookDestination("hook", "http://hooks.example.test/page", CONTEXT)
         await place.send(notification(), EPOCH)
@@ -102,7 +102,7 @@ async def test_pages_leave_through_the_proxy_of_the_environment(monkeypatch: pyt
     with pytest.raises(DeliveryFailed) as caught:
         await place.send(notification(), EPOCH)
     await place.close()
-    assert [path for path, _ in door.asked] == ["http://hooks.example.test/page"]
+    assert [path for path, _ in receiver.requests] == ["http://hooks.example.test/page"]
     assert "SECRET" not in str(caught.value)
 
 
@@ -116,8 +116,10 @@ async def test_pages_leave_through_the_proxy_of_the_environment(monkeypatch: pyt
         ("https://localhost", None),
     ],
 )
-def test_which_addresses_need_the_proxy(monkeypatch: pytest.MonkeyPatch, address: str, proxy: str | None) -> None:
-    """Those of its scheme, but for ``no_proxy`` and this machine; a proxy without a scheme is one over HTTP."""
+def test_the_proxy_is_chosen_by_scheme_and_no_proxy(
+    monkeypatch: pytest.MonkeyPatch, address: str, proxy: str | None
+) -> None:
+    """Loopback addresses bypass it, and a proxy without a scheme uses HTTP."""
     for name in ("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY", "NO_PROXY"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("https_proxy", "proxy.test:3128")
@@ -126,7 +128,7 @@ def test_which_addresses_need_the_proxy(monkeypatch: pytest.MonkeyPatch, address
 
 
 @pytest.mark.parametrize(
-    ("said", "outcome"),
+    ("body", "outcome"),
     [
         ("OK", "sent"),
         ("", "sent"),
@@ -135,13 +137,13 @@ def test_which_addresses_need_the_proxy(monkeypatch: pytest.MonkeyPatch, address
         ("OK (rate limited)", "failed"),
     ],
 )
-async def test_only_a_heartbeat_that_counts_is_sent(said: str, outcome: str) -> None:
-    """A receiver may answer 200 and ignore it; then the status says why."""
-    async with serving(Door(said).application()) as url:
+async def test_a_heartbeat_that_the_receiver_ignores_does_not_count_as_sent(body: str, outcome: str) -> None:
+    """A receiver may respond with 200 and still ignore it. The status then gives the reason."""
+    async with serving(RecordingReceiver(body).application()) as url:
         sender = Sender(Heartbeat(url=url), lambda: True, {})
         assert await sender.beat() == outcome
         await sender.close()
-    assert (said in (sender.error or "")) == (outcome == "failed") or not said
+    assert (body in (sender.error or "")) == (outcome == "failed") or not body
 
 
 @pytest.mark.parametrize(
@@ -152,7 +154,6 @@ async def test_only_a_heartbeat_that_counts_is_sent(said: str, outcome: str) -> 
         ({"username": "a", "password_file": "b", "token_file": "c"}, "either token_file or username"),
     ],
 )
-def test_half_a_login_is_refused(change: dict[str, Any], problem: str) -> None:
-    """With what is missing."""
+def test_an_incomplete_login_is_rejected_and_the_missing_part_named(change: dict[str, Any], problem: str) -> None:
     with pytest.raises(ValidationError, match=problem):
         Destination.model_validate({"kind": "alertmanager", "url": "http://am.test", **change})

@@ -56,7 +56,7 @@ async def test_a_log_that_cannot_be_written_is_a_failed_delivery(tmp_path: Path)
         await log.send(notification(), EPOCH)
 
 
-async def test_a_log_on_a_disk_that_hangs_holds_up_only_itself(tmp_path, monkeypatch):
+async def test_a_log_on_a_hanging_disk_delays_no_other_destination(tmp_path, monkeypatch):
     path, disk, real_open = tmp_path / "pages.log", threading.Event(), os.open
     monkeypatch.setattr(os, "open", lambda *arguments, **options: disk.wait(60) and real_open(*arguments, **options))
     log = LogDestination(path, CONTEXT)
@@ -100,8 +100,8 @@ async def test_a_webhook_gets_alertmanagers_body_and_the_token(tmp_path: Path) -
     assert wanted | {"groupKey", "truncatedAlerts"} <= set(firing)
 
 
-async def test_refusals_and_missing_tokens_are_failed_deliveries(tmp_path: Path) -> None:
-    """A 500, a refused connection and an unreadable token each say so, and the token's content is never told."""
+async def test_rejections_and_missing_tokens_are_failed_deliveries(tmp_path: Path) -> None:
+    """A 500, a refused connection and an unreadable token each have their reason, which never quotes the token."""
     receiver = Receiver(status=500)
     async with serving(receiver.application()) as url:
         for hook, reason in (
@@ -173,7 +173,7 @@ async def _answers(session: aiohttp.ClientSession, url: str) -> bool:
 
 @pytest.mark.peer("alertmanager")
 async def test_a_real_alertmanager_fires_and_resolves_our_alert(tmp_path: Path) -> None:
-    """Alertmanager takes the alert, tells its receiver, keeps one alert through update and re-send, and resolves it."""
+    """Alertmanager notifies its receiver, keeps one alert through an update and a repeat, and resolves it."""
     import time
 
     receiver, now = Receiver(), time.time()

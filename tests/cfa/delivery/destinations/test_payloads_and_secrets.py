@@ -59,8 +59,10 @@ async def test_pagerduty_has_one_incident_from_trigger_to_resolve(
 
 
 @pytest.mark.parametrize(("status", "for_good"), [(400, True), (403, True), (429, False), (500, False)])
-async def test_a_refusal_for_good_is_told_from_one_for_now(tmp_path: Path, status: int, for_good: bool) -> None:
-    """400 will be refused again, 429 and 500 may not be; the reason does not hold the key."""
+async def test_permanent_and_temporary_rejections_are_distinguished(
+    tmp_path: Path, status: int, for_good: bool
+) -> None:
+    """400 is permanent, whereas 429 and 500 may be temporary. The reason does not contain the key."""
     async with serving(Receiver(status=status).application()) as url:
         place = PagerDutyDestination("pagerduty", written(tmp_path, "R0UT1NG"), CONTEXT, url)
         with pytest.raises(DeliveryFailed, match=f"HTTP {status}") as caught:
@@ -70,8 +72,8 @@ async def test_a_refusal_for_good_is_told_from_one_for_now(tmp_path: Path, statu
     assert "R0UT1NG" not in str(caught.value)
 
 
-async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: Path) -> None:
-    """``Retry-After`` of a 429 is known to the outbox, within bounds; anything else in it is not believed."""
+async def test_retry_after_is_respected_within_bounds(tmp_path: Path) -> None:
+    """The outbox gets the ``Retry-After`` of a 429. Invalid values are ignored."""
 
     class Busy(Receiver):
         after = "17"
@@ -99,7 +101,7 @@ async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: 
 
 
 async def test_a_secret_address_is_in_no_error_and_no_log(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """A Slack address that does not answer, one that is no address, and one with a password are not repeated."""
+    """This holds for an unreachable Slack URL, an invalid one, and one with a password."""
     caplog.set_level(logging.DEBUG)
     for text in ("http://127.77.7.1:1/services/SECRET", "SECRET", "https://user:SECRET@slack.test/x"):
         place = SlackDestination("slack", written(tmp_path, text), CONTEXT)
@@ -148,7 +150,7 @@ def smtp(address: tuple[str, int], security: str, folder: Path, **changes: Any) 
 @pytest.mark.filterwarnings("ignore:Requiring AUTH:UserWarning")
 @pytest.mark.parametrize("security", ["plain", "starttls", "tls"])
 async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: str) -> None:
-    """At a real server, by each kind of connection: all answer the first under its subject; a repeated message has the same id."""
+    """On a real server, over each kind of connection, all reply to the first. A repeated message has the same id."""
     mailbox = Mailbox()
     async with mail_server(mailbox, tmp_path, security) as address:
         place = SmtpDestination("mail", smtp(address, security, tmp_path), CONTEXT)
@@ -175,8 +177,8 @@ async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: 
     assert mailbox.encrypted == [security != "plain"] * 5
 
 
-async def test_whom_a_mail_has_not_reached_is_known(tmp_path: Path) -> None:
-    """Deferred recipients are left to be tried again, alone; one refused for good is a remark; nobody reached is a failure."""
+async def test_only_deferred_recipients_of_a_mail_are_retried(tmp_path: Path) -> None:
+    """A permanently rejected recipient is noted, and reaching nobody is a failure."""
     recipients = ("ann@x.test", "ben@x.test", "eve@x.test")
     mailbox = Mailbox(refuses_for={"ben@x.test": "450 4.2.0 greylisted", "eve@x.test": "550 5.1.1 unknown"})
     async with mail_server(mailbox, tmp_path) as address:
@@ -208,15 +210,15 @@ async def test_a_mail_server_that_refuses_is_a_failed_delivery(tmp_path: Path) -
         with pytest.raises(DeliveryFailed, match="login") as caught:
             await SmtpDestination("mail", config, CONTEXT).send(notification(), EPOCH)
         assert "wr0ng" not in str(caught.value)
-        stranger = smtp(address, "starttls", tmp_path, ca_file=None)
+        untrusting = smtp(address, "starttls", tmp_path, ca_file=None)
         with pytest.raises(DeliveryFailed, match=r"(?i)certificate"):
-            await SmtpDestination("mail", stranger, CONTEXT).send(notification(), EPOCH)
+            await SmtpDestination("mail", untrusting, CONTEXT).send(notification(), EPOCH)
 
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
-    """Through the real library: a message arrives; a refused one and an unknown address are failed deliveries without the address."""
+async def test_apprise_delivers_a_message_or_reports_the_failure_without_the_url(tmp_path: Path) -> None:
+    """This uses the real library, with a rejected message and an unknown URL."""
     receiver = Receiver()
     async with serving(receiver.application()) as url:
         address = written(tmp_path, url.replace("http://", "json://") + "/SECRET")
@@ -235,8 +237,7 @@ async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
     assert unknown.value.permanent
 
 
-def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """The error says what to install."""
+def test_without_apprise_the_error_says_what_to_install(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setitem(__import__("sys").modules, "apprise", None)
     with pytest.raises(RuntimeError, match=r"python -m pip install 'apprise>=1.9'"):
         AppriseDestination("apprise", tmp_path, CONTEXT)
@@ -255,14 +256,13 @@ def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp
         ({"kind": "webhook", "url": "https://x.test", "fallback": "nobody"}, "no destination is called nobody"),
     ],
 )
-def test_a_destination_that_cannot_work_is_refused(change: dict[str, Any], problem: str) -> None:
-    """With a reason, and without repeating a password."""
+def test_an_invalid_destination_is_rejected_without_quoting_its_password(change: dict[str, Any], problem: str) -> None:
     with pytest.raises(ValidationError, match=problem) as caught:
         CfaConfig.model_validate({"destinations": [change]})
     assert "hidden" not in str(caught.value.errors(include_input=False))
 
 
-def test_mail_in_the_clear_is_for_this_machine_only() -> None:
+def test_unencrypted_mail_is_allowed_only_on_this_machine() -> None:
     """Plain SMTP to another machine is refused, and so is a line break in an address."""
     with pytest.raises(ValidationError, match="only for a server on loopback"):
         SmtpConfig(host="mail.example.org", security="plain", sender="a@b.c", recipients=("d@e.f",))

@@ -90,13 +90,13 @@ CASES: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_a_deployment_gets_its_answer(name: str) -> None:
+def test_each_kind_of_deployment_gets_the_expected_decision(name: str) -> None:
     decision, world = CASES[name]
     answer = pipeline(**world)
     assert answer.decision == decision, answer
 
 
-def test_promote_comes_in_minutes_and_claims_no_more_than_a_single_look_could() -> None:
+def test_promote_comes_within_minutes_and_claims_no_more_than_a_single_test_could() -> None:
     answer = pipeline()
     assert answer.at - DEPLOYED <= 240
     assert 1 - 0.01 ** (1 / answer.evidence[0].total) < answer.failure_share_below <= 0.05
@@ -114,7 +114,7 @@ def test_promote_comes_in_minutes_and_claims_no_more_than_a_single_look_could() 
         ({"new": 0.3, "part": 0.5}, "promote", 0),
     ],
 )
-def test_wrong_answers_are_rare(world: dict[str, Any], wrong: str, most: int) -> None:
+def test_wrong_decisions_are_rare(world: dict[str, Any], wrong: str, most: int) -> None:
     answers = [pipeline(seed, **world) for seed in range(100)]
     decisions = Counter[str](one.decision for one in answers)
     print(f"\n{world}: {dict(decisions)}, median {np.median([one.at - DEPLOYED for one in answers]):.0f} s")
@@ -131,17 +131,19 @@ def test_servers_that_count_no_failure_do_not_outvote_canaries_that_cannot_reach
 
 
 @pytest.mark.parametrize(("operation", "kept"), [(OperationClass.WRITE, 3), (OperationClass.CHECK, 6)])
-def test_a_recused_canary_takes_back_its_last_minute_of_tables_only(operation: OperationClass, kept: int) -> None:
-    judge = Evaluator(parse("services: {shop: 'http://shop.example/'}", "gate.yaml").cfa)
+def test_an_untrusted_canary_has_only_its_last_minute_of_table_probes_subtracted(
+    operation: OperationClass, kept: int
+) -> None:
+    evaluator = Evaluator(parse("services: {shop: 'http://shop.example/'}", "gate.yaml").cfa)
     failed, series = {Outcome.TIMEOUT: 1}, replace(SHOP, operation=operation)
     service = "shop" if operation is OperationClass.CHECK else None
-    judge.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}, series=series))
-    judge.step(entry(DEPLOYED, "2", failed, series=series))
-    assert judge.versions.counts(service, judge.at)["canaries"]["2"][:, FAILED].sum() == 1
+    evaluator.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}, series=series))
+    evaluator.step(entry(DEPLOYED, "2", failed, series=series))
+    assert evaluator.versions.counts(service, evaluator.at)["canaries"]["2"][:, FAILED].sum() == 1
     health = (Health(host="a", zone="z", at=0, recused=True),)
-    judge.step(replace(entry(DEPLOYED + 1, "2", failed, series=series), health=health))
-    judge.step(entry(DEPLOYED + 2, "2", failed, series=series))
-    assert judge.versions.counts(service, judge.at)["canaries"]["2"].sum() == kept
+    evaluator.step(replace(entry(DEPLOYED + 1, "2", failed, series=series), health=health))
+    evaluator.step(entry(DEPLOYED + 2, "2", failed, series=series))
+    assert evaluator.versions.counts(service, evaluator.at)["canaries"]["2"].sum() == kept
 
 
 @pytest.mark.slow
@@ -149,13 +151,13 @@ def test_a_recused_canary_takes_back_its_last_minute_of_tables_only(operation: O
 @pytest.mark.parametrize("set_back", [0, 3600])
 def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcome, bucket: int, set_back: int) -> None:
     """Without it, a slow version would be promoted and a failing one held."""
-    judge = Evaluator(CfaConfig())
+    evaluator = Evaluator(CfaConfig())
     for at in range(DEPLOYED - 120, DEPLOYED, 2):
-        judge.step(entry(at, "1", {Outcome.SUCCESS: 2}))
-    judge = Evaluator.restore(CfaConfig(), judge.snapshot())
+        evaluator.step(entry(at, "1", {Outcome.SUCCESS: 2}))
+    evaluator = Evaluator.restore(CfaConfig(), evaluator.snapshot())
     for at in range(DEPLOYED - set_back, DEPLOYED - set_back + 130, 2):
-        judge.step(entry(at, "2", {outcome: 2}, bucket))
-    situation = GateInputs(at=judge.at, sources=judge.versions.counts("shop", judge.at), allowed=0.001)
+        evaluator.step(entry(at, "2", {outcome: 2}, bucket))
+    situation = GateInputs(at=evaluator.at, sources=evaluator.versions.counts("shop", evaluator.at), allowed=0.001)
     answer = decide(GateQuery(version="2"), situation)
     assert answer.decision == "roll_back"
     assert answer.reason.endswith("before: 0 of 116")  # the slot of the switch belongs to neither
@@ -172,7 +174,7 @@ def test_of_very_many_services_those_with_versions_are_saved_first() -> None:
 
 
 def test_throttles_do_not_count() -> None:
-    history, told = VersionHistory(), entry(DEPLOYED, "2", {Outcome.THROTTLED: 5, Outcome.SERVER_FAULT: 3})
+    history, throttled = VersionHistory(), entry(DEPLOYED, "2", {Outcome.THROTTLED: 5, Outcome.SERVER_FAULT: 3})
     too_many = Observation(
         at=DEPLOYED,
         endpoint="shop",
@@ -183,7 +185,7 @@ def test_throttles_do_not_count() -> None:
         reason="unexpected_status",
         status=429,
     )
-    history.ingest(replace(told, readings=(replace(told.readings[0], failures=(too_many,)),)), DEPLOYED)
+    history.ingest(replace(throttled, readings=(replace(throttled.readings[0], failures=(too_many,)),)), DEPLOYED)
     assert history.counts("shop", DEPLOYED)["canaries"]["2"].sum() == 2
 
 
@@ -196,7 +198,7 @@ def test_versions_are_bounded_and_old_ones_make_room() -> None:
     assert [one.version for one in history.services["shop"]] == ["next"]
 
 
-async def test_a_blind_engine_holds_and_a_wrong_question_is_refused(tmp_path: Path) -> None:
+async def test_an_engine_without_data_holds_and_an_invalid_request_is_rejected(tmp_path: Path) -> None:
     async with engine(config_for(tmp_path, f"http://127.0.0.1:{free_port()}", services={"shop": 2})) as config:
         status, answer = await get(config, "/v1/gate?version=1.10%2Bb%26c")
         assert (status, answer["decision"], answer["service"], answer["version"]) == (200, "hold", "shop", "1.10+b&c")

@@ -95,24 +95,24 @@ ALONE = IncidentObservers(bad=("az2-canary-1", "az3-canary-1"), recused=("az3-ca
         ({}, {"taken": tuple(done(key=f"k{n}", dry_run=True) for n in range(3))}, MitigationReason.VELOCITY),
     ],
 )
-def test_every_doubt_has_a_name_and_nothing_is_done(
+def test_no_action_is_taken_in_doubt_and_the_reason_is_named(
     changes: dict[str, Any], others: dict[str, Any], reason: MitigationReason
 ) -> None:
-    """Only a page about availability, seen by two believed witnesses, with a hook, now, and not too often, is acted upon."""
+    """An action needs a current page about availability, two trusted observers and a hook, and is rate limited."""
     one = incident(**changes)
     assert decide(ACT, one, situation(one, **others)).reason is reason
 
 
 @pytest.mark.parametrize("other", [ELSEWHERE, REGION, SICK], ids=["two zones", "region", "observers of another zone"])
-def test_when_more_than_one_zone_looks_bad_the_observer_is_the_suspect(other: Incident) -> None:
-    """Nothing that takes capacity away is done then; a version that is bad everywhere is still rolled back."""
+def test_capacity_is_not_removed_when_several_zones_look_bad(other: Incident) -> None:
+    """The observer may be at fault. A version that is bad everywhere is still rolled back."""
     assert decide(ACT, incident(), situation(incident(), other)).reason is MitigationReason.MANY_ZONES
     version = incident(id="i-3", scope={"version": "2"})
     assert decide(ACT, version, situation(version, other)).reason is MitigationReason.ACT
 
 
-def test_dry_run_is_the_default_and_off_is_off() -> None:
-    """Nobody's traffic is moved by a program that was only installed."""
+def test_dry_run_is_the_default_and_off_does_nothing() -> None:
+    """Installing the program must not move anybody's traffic."""
     assert MitigationConfig().mode == "dry_run"
     reasons = [
         decide(MitigationConfig(mode=m, hooks=HOOKS), incident(), situation(incident())).reason
@@ -132,10 +132,10 @@ def test_dry_run_is_the_default_and_off_is_off() -> None:
         ((), True, UndoReason.UNDO),
     ],
 )
-def test_an_action_is_taken_back_when_the_incident_is_over_and_the_check_is_well(
+def test_an_action_is_reverted_after_the_incident_ends_and_the_check_is_healthy(
     now: tuple[Incident, ...], healthy: bool, answer: UndoReason
 ) -> None:
-    """Not while it is open, not at once, not where it hurts again, and not what is still sick."""
+    """It is not reverted early, or where failures have returned."""
     assert decide_undo(ACT, done(), situation(*now), healthy=healthy) is answer
 
 
@@ -146,10 +146,10 @@ def test_a_hook_is_a_command_or_a_url_and_never_both() -> None:
             Hook.model_validate({"name": "x", "on": "zone", **wrong})
 
 
-async def test_a_command_gets_its_arguments_unchanged_the_incident_on_its_input_and_a_bare_environment(
+async def test_a_command_gets_literal_arguments_the_incident_on_stdin_and_a_minimal_environment(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """No shell looks at the arguments, and our secrets are not passed on."""
+    """No shell interprets the arguments, and our secrets are not passed on."""
     monkeypatch.setenv("SECRET", "x")
     program = "import json,os,sys; json.dump([sys.argv[1:], json.load(sys.stdin), sorted(os.environ)], open(sys.argv[1], 'w'))"
     out = tmp_path / "out"
@@ -169,8 +169,8 @@ async def test_a_command_gets_its_arguments_unchanged_the_incident_on_its_input_
         ("import sys; sys.exit('no such zone')", "status 1: no such zone"),
     ],
 )
-async def test_a_command_that_hangs_or_fails_is_ended_and_told(program: str, words: str) -> None:
-    """A hook has a deadline; what it complains of is in the error."""
+async def test_a_command_that_hangs_or_fails_is_stopped_and_reported(program: str, words: str) -> None:
+    """The error contains its output."""
     hook = Hook(
         name="x", on="zone", command=(sys.executable, "-c", program), timeout_seconds=0.5 if "60" in program else 9
     )
@@ -178,15 +178,15 @@ async def test_a_command_that_hangs_or_fails_is_ended_and_told(program: str, wor
         await call(hook, "do", {})
 
 
-async def test_an_action_is_done_once_followed_and_taken_back_and_all_of_it_is_in_the_timeline(tmp_path: Path) -> None:
-    """Over a real socket; a second life of the judgement does not do it again."""
-    asked: list[tuple[str, str]] = []
-    well = [409, 200]
+async def test_an_action_is_applied_once_followed_up_reverted_and_recorded_in_the_timeline(tmp_path: Path) -> None:
+    """It uses a real socket, and a restarted engine does not repeat it."""
+    requests: list[tuple[str, str]] = []
+    check_statuses = [409, 200]
 
     async def answer(request: web.Request) -> web.Response:
         body = await request.json()
-        asked.append((body["verb"], body["key"]))
-        return web.Response(status=well.pop(0) if body["verb"] == "check" else 200)
+        requests.append((body["verb"], body["key"]))
+        return web.Response(status=check_statuses.pop(0) if body["verb"] == "check" else 200)
 
     app = web.Application()
     app.router.add_post("/", answer)
@@ -194,12 +194,12 @@ async def test_an_action_is_done_once_followed_and_taken_back_and_all_of_it_is_i
     await runner.setup()
     await web.UnixSite(runner, str(tmp_path / "s")).start()
     hook = Hook(name="shift-zone", on="zone", url="http://x/", socket=tmp_path / "s")
-    now, seen, told = [110.0], [incident()], []
+    now, seen, recorded = [110.0], [incident()], []
 
     async def note(_incident: str, text: str) -> None:
-        told.append(text)
+        recorded.append(text)
 
-    def life() -> Mitigator:
+    def start_mitigator() -> Mitigator:
         return Mitigator(
             MitigationConfig(mode="act", hooks=(hook,)),
             Journal(tmp_path / "journal.json"),
@@ -209,20 +209,20 @@ async def test_an_action_is_done_once_followed_and_taken_back_and_all_of_it_is_i
             clock=lambda: now[0],
         )
 
-    first = life()
+    first = start_mitigator()
     await first.poll()
     await first.poll()
-    second = life()
+    second = start_mitigator()
     now[0] = 120.0
     await second.poll()
-    assert asked == [("do", "i-1/shift-zone")]
+    assert requests == [("do", "i-1/shift-zone")]
     seen[0] = incident(state="closed", closed_at=125.0)
     for at in (130.0, 156.0, 162.0, 170.0):
         now[0] = at
         await second.poll()
     await runner.cleanup()
-    assert [verb for verb, _ in asked] == ["do", "check", "check", "undo"]
-    assert [text.split(",")[0].split(" since")[0] for text in told] == [
+    assert [verb for verb, _ in requests] == ["do", "check", "check", "undo"]
+    assert [text.split(",")[0].split(" since")[0] for text in recorded] == [
         "shift-zone is done",
         "canaries see no failure any more",
         "shift-zone is taken back: the incident is over and the check is well",
@@ -230,8 +230,7 @@ async def test_an_action_is_done_once_followed_and_taken_back_and_all_of_it_is_i
     assert second.view()["actions"][0]["undone_at"] == 162.0
 
 
-async def test_a_judgement_that_does_not_lead_does_nothing(tmp_path: Path) -> None:
-    """Of two side by side one acts."""
+async def test_a_standby_engine_takes_no_action(tmp_path: Path) -> None:
     idle = Mitigator(
         ACT,
         Journal(tmp_path / "j"),

@@ -141,7 +141,7 @@ def test_a_locations_ticket_between_two_outages_leaves_the_second_a_return():
     assert story.kinds()[4:] == ["update"]
 
 
-def test_one_location_of_three_is_a_ticket_and_does_not_hasten_a_page():
+def test_one_location_of_three_is_a_ticket_and_does_not_bring_a_page_forward():
     story = Story({"shop": {}, "api": {}}, locations=THREE)
     story.run(5)
     story.run(40, lambda probe: probe.location == "az1")

@@ -147,7 +147,7 @@ def test_an_all_clear_leaves_out_a_service_that_is_down_in_another_incident():
     assert [sent.incident.services for sent in story.sent if sent.notify == "resolve"] == [("shop",)]
 
 
-def test_a_removed_service_is_neither_recovered_nor_anybody_elses():
+def test_a_removed_service_is_neither_reported_as_recovered_nor_sent_to_another_team():
     teams = {name: team("red" if name != "wiki" else "green") for name in ("blog", "shop", "wiki")}
     story = Story(teams)
     story.run(20, down("blog", "shop"))
@@ -196,7 +196,7 @@ def test_an_acknowledged_return_does_not_wake_a_pager_again_when_it_lasts():
 
 
 @pytest.mark.parametrize(("moves_at", "kind"), [(0, "update"), (15, "trigger"), (35, "trigger")])
-def test_an_acknowledged_page_carries_only_what_was_its_destinations_own(moves_at, kind):
+def test_an_acknowledgement_covers_only_the_services_that_paged_that_destination(moves_at, kind):
     """Shop is pending when blog's page is acknowledged, and pages at 30 s."""
     story = Story({"blog": team("blog"), "shop": {"page_after": "30s", **team("shop")}})
     for second in range(40):
@@ -208,7 +208,7 @@ def test_an_acknowledged_page_carries_only_what_was_its_destinations_own(moves_a
     assert story.kinds("blog-webhook") == ["trigger", "update", kind]
 
 
-def test_a_service_that_moves_to_a_pager_opens_its_alert_anew():
+def test_a_service_that_moves_to_a_pager_opens_a_new_alert():
     story = Story({"blog": {"notify": PAGER}, "shop": team("shop")})
     story.run(30, down("blog", "shop"))
     story.restart({"blog": {"notify": PAGER}, "shop": {"notify": PAGER}})

@@ -75,7 +75,7 @@ def test_one_good_result_resolves_nothing_while_a_spool_may_hold_the_retry():
     assert [kind for kind, sent in zip(story.kinds(), story.sent, strict=True) if sent.incident.services] == ["trigger"]
 
 
-def test_a_gap_in_the_whole_feed_takes_no_vote_away_and_gives_none_back():
+def test_a_gap_in_the_whole_feed_changes_no_vote():
     story = Story({"shop": HOURLY}, locations=("az1", "az2"))
     results = {(0, "az1"): False, (0, "az2"): False} | failures("az1", 100, 101, 104, 108)
     play(story, 140, results, silent=lambda second, name: 10 <= second < (100 if name == "az1" else 110))

@@ -23,8 +23,8 @@ OPERATIONS = ("strong_read", "write")
 """By side."""
 
 
-class Feeding:
-    """Senders' frames in, entries out; ``names()`` is the collector's page of series."""
+class FeedBuilder:
+    """Turns senders' frames into feed entries. ``names()`` is the collector's page of series."""
 
     def __init__(self) -> None:
         self.admission = Admission()
@@ -50,8 +50,8 @@ class Feeding:
         dictionary = self.admission.dictionary
         keys = dictionary.keys(first, first + limit)
         tables, shapes = split_keys(keys)
-        told = [dictionary.shapes.values[shape] for shape in shapes.tolist()]
-        columns = [(name, [shape[place] for shape in told]) for place, name in enumerate(DIMENSIONS)]
+        shape_values = [dictionary.shapes.values[shape] for shape in shapes.tolist()]
+        columns = [(name, [shape[place] for shape in shape_values]) for place, name in enumerate(DIMENSIONS)]
         numbers = np.arange(first, first + len(keys), dtype=np.uint32)
         names = [dictionary.tables.values[table] for table in tables.tolist()]
         return decode(encode_names(("c", "c", "c"), numbers, [("table", names), *columns]))
@@ -69,7 +69,7 @@ class Feeding:
     def dense_entry(
         self, received_at: float, increments: list[Increments], at: int | None = None
     ) -> tuple[FeedHeader, tuple[Increments, ...]]:
-        """The same of arrays."""
+        """Return the same kind of entry from arrays."""
         self._sequence += 1
         sections, arrays = sections_of(increments)
         header = Counts(

@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from cfa.bulk import runner as lanes
+from cfa.bulk import runner
 from cfa.bulk.source import Entry
 from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
 from cfa.incidents.incident import Incident
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.incident import BlastRadius, IncidentEvidence
-from tests.cfa.bulk.notifications import lines, told
-from tests.cfa.bulk.runner_support import TABLES, Collector, dying, live, outcome, story
-from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.bulk.notifications import lines, webhook_messages
+from tests.cfa.bulk.runner_support import TABLES, Collector, crash_after, outcome, run_pipeline, story
+from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
 
 OUTAGE = Incident(
     id="i-zone-az1",
@@ -42,20 +42,20 @@ def closed(incident: Incident, at: float) -> Incident:
 @pytest.fixture(autouse=True)
 def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint at every tick; only a power cut needs fsync."""
-    monkeypatch.setattr(lanes, "CHECKPOINT_SECONDS", 0.0)
-    monkeypatch.setattr(lanes, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
+    monkeypatch.setattr(runner, "CHECKPOINT_SECONDS", 0.0)
+    monkeypatch.setattr(runner, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
 class Canaries(Collector):
-    """Their judgement commits an incident when the reader of the counters has come to an entry (one in five seconds)."""
+    """Commits the canaries' incident when the counters' reader reaches an entry. There is one every five seconds."""
 
     def __init__(self, folder: Path, *script: tuple[int, Incident]) -> None:
         super().__init__(*story())
         self.folder, self.script = folder, script
 
     async def read(self, after: int, wait_seconds: float) -> list[Entry]:
-        """One entry at a time; first whatever is due by now."""
+        """Commit the incidents that are due, then return one entry."""
         due = tuple((BEGIN + 5.0 * number, incident) for number, incident in self.script if number <= after)
         if due:
             with StateStore(self.folder / "cfa.sqlite") as store:
@@ -63,9 +63,9 @@ class Canaries(Collector):
         return (await super().read(after, wait_seconds))[:1]
 
 
-async def lived(folder: Path, *script: tuple[int, Incident]) -> dict[str, Any]:
-    """The outcome of one undisturbed life."""
-    found = outcome(folder, await live(folder, Canaries(folder, *script)))
+async def run_script(folder: Path, *script: tuple[int, Incident]) -> dict[str, Any]:
+    """Return the outcome of one uninterrupted run."""
+    found = outcome(folder, await run_pipeline(folder, Canaries(folder, *script)))
     return {**found, "incidents": [one for one in found["incidents"] if one["scope"] == {"table": "orders-7"}]}
 
 
@@ -74,23 +74,23 @@ TOO_LATE = ((16, OUTAGE), (17, closed(OUTAGE, BEGIN + 80.0)))
 """The table was paged before the other alarm engine had come so far."""
 
 
-async def test_what_people_were_woken_for_already_is_not_paged_again(tmp_path: Path) -> None:
+async def test_a_fault_that_has_already_paged_does_not_page_again(tmp_path: Path) -> None:
     """The table's incident is in the record, muted by the one that explains it, and ends as any other."""
-    found = await lived(tmp_path, *IN_TIME)
-    assert told(found) == []
+    found = await run_script(tmp_path, *IN_TIME)
+    assert webhook_messages(found) == []
     (incident,) = found["incidents"]
     assert (incident["state"], incident["muted_by"], incident["paged_at"]) == ("closed", ("i-zone-az1",), None)
     assert ("muted", "explained", None) in lines(incident)
 
 
-async def test_a_table_that_fails_on_when_its_cause_is_over_is_paged(
+async def test_a_table_that_keeps_failing_after_its_cause_ends_pages(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After the time that its own end would take."""
-    monkeypatch.setattr(lanes, "CAUSE_LINGER_SECONDS", 10.0)
+    """It pages after the time that its own resolution would have taken."""
+    monkeypatch.setattr(runner, "CAUSE_LINGER_SECONDS", 10.0)
     monkeypatch.setattr("cfa.detectors.counters.causes.CAUSE_LINGER_SECONDS", 10.0)
-    found = await lived(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
-    assert told(found) == [("resolve", 1), ("trigger", 1)]
+    found = await run_script(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
+    assert webhook_messages(found) == [("resolve", 1), ("trigger", 1)]
     assert ("paged", "not_explained", None) in lines(found["incidents"][0])
 
 
@@ -101,7 +101,7 @@ async def test_a_table_that_gets_worse_pages_however_long_it_was_explained(
 ) -> None:
     """The cause explains that 8 of 40 requests fail. The last 50 seconds hardly change the incident's overall ratio."""
     mild = replace(OUTAGE, first_failure_at=float(BEGIN), blast_radius=BlastRadius(share_of_region=0.2))
-    canaries, feeding, numbers = Canaries(tmp_path, (0, mild)), Feeding(), (2 * TABLES - 2, 2 * TABLES - 1)
+    canaries, feeding, numbers = Canaries(tmp_path, (0, mild)), FeedBuilder(), (2 * TABLES - 2, 2 * TABLES - 1)
     feeding.register([f"orders-{n}" for n in range(TABLES)])
     canaries.feeding, canaries.entries = (
         feeding,
@@ -113,20 +113,20 @@ async def test_a_table_that_gets_worse_pages_however_long_it_was_explained(
             for n, bad in enumerate([8] * 30 + [later_failures] * 5)
         ],
     )
-    assert told(outcome(tmp_path, await live(tmp_path, canaries))) == notified
+    assert webhook_messages(outcome(tmp_path, await run_pipeline(tmp_path, canaries))) == notified
 
 
-async def test_a_cause_that_comes_after_the_page_changes_nothing(tmp_path: Path) -> None:
-    """Whoever was paged is told of the end, once."""
-    found = await lived(tmp_path, *TOO_LATE)
-    assert told(found) == [("resolve", 1), ("trigger", 1)]
+async def test_a_cause_that_appears_after_the_page_changes_nothing(tmp_path: Path) -> None:
+    """Whoever was paged gets one resolution."""
+    found = await run_script(tmp_path, *TOO_LATE)
+    assert webhook_messages(found) == [("resolve", 1), ("trigger", 1)]
     assert found["incidents"][0]["muted_by"] == ()
 
 
-async def test_what_customers_and_servers_both_count_is_one_page(tmp_path: Path) -> None:
-    """Two incidents in the record, as the two do not see the same; one of them explains the other, and their ends wake nobody."""
-    found = outcome(tmp_path, await live(tmp_path, Collector(*story("customer", "server"))))
-    assert told(found) == [("resolve", 1), ("trigger", 1)]
+async def test_a_fault_counted_by_customers_and_servers_is_one_page(tmp_path: Path) -> None:
+    """Two incidents are recorded, of which one explains the other."""
+    found = outcome(tmp_path, await run_pipeline(tmp_path, Collector(*story("customer", "server"))))
+    assert webhook_messages(found) == [("resolve", 1), ("trigger", 1)]
     first, second = sorted(found["incidents"], key=lambda one: one["muted_by"])
     assert (first["state"], first["muted_by"]) == ("closed", ())
     assert (second["state"], second["muted_by"]) == ("closed", (first["id"],))
@@ -147,32 +147,32 @@ async def test_what_customers_and_servers_both_count_is_one_page(tmp_path: Path)
         (True, {"scope": {"table": "orders-7", "partition": "p1"}, "blast_radius": BlastRadius(share_of_region=0.01)}),
     ],
 )
-def test_a_cause_explains_what_it_lets_expect(explains: bool, change: dict[str, Any]) -> None:
-    """People were paged for it, it is not over, and the table fails neither earlier, nor more, nor in other operations."""
+def test_a_cause_explains_only_failures_that_match_it(explains: bool, change: dict[str, Any]) -> None:
+    """The cause must have paged and be open, and the table must not fail earlier, more, or in other operations."""
     found = [cause.explains(TABLE) for cause in causes_of([replace(OUTAGE, **change)], BEGIN + 90.0)]
     assert any(found) == explains
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
-async def test_a_lane_that_reads_everything_again_knows_what_it_knew(tmp_path: Path, script: Any) -> None:
-    """The outage is in the store from the beginning then; it explains from the same tick on, and nobody is told anything else."""
-    before = await lived(tmp_path, *script)
+async def test_a_replay_applies_a_cause_from_the_same_tick(tmp_path: Path, script: Any) -> None:
+    """The cause is then in the store from the start, yet the messages are the same."""
+    before = await run_script(tmp_path, *script)
     shutil.rmtree(tmp_path / "tables")
-    assert await lived(tmp_path) == before
+    assert await run_script(tmp_path) == before
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
-async def test_death_between_any_two_steps_changes_nothing(tmp_path: Path, script: Any) -> None:
-    """One death a life, before or after a commit, a checkpoint or a tick."""
+async def test_a_crash_between_any_two_steps_changes_nothing(tmp_path: Path, script: Any) -> None:
+    """Each run crashes once, before or after a commit, a checkpoint or a tick."""
     (tmp_path / "calm").mkdir()
-    calm = await lived(tmp_path / "calm", *script)
+    baseline = await run_script(tmp_path / "calm", *script)
     (tmp_path / "killed").mkdir()
-    canaries, deaths = Canaries(tmp_path / "killed", *script), 0
+    canaries, crashes = Canaries(tmp_path / "killed", *script), 0
     while not canaries.ended.is_set():
-        await live(tmp_path / "killed", canaries, dying(2 + deaths % 5))
-        deaths += 1
-        assert deaths < 200
-    assert deaths > 5
-    assert await lived(tmp_path / "killed") == calm
+        await run_pipeline(tmp_path / "killed", canaries, crash_after(2 + crashes % 5))
+        crashes += 1
+        assert crashes < 200
+    assert crashes > 5
+    assert await run_script(tmp_path / "killed") == baseline

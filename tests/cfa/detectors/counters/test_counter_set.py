@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.statistics.objective import Objective
-from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
 
 ENTRIES = st.lists(
     st.tuples(
@@ -24,8 +24,8 @@ ENTRIES = st.lists(
 KINDS = {"success": 0, "server_fault": 1, "timeout": 1, "throttled": 2}
 
 
-def fleet_of(feeding: Feeding, group: str | None = None) -> CounterSet:
-    """A fleet that has learned all series."""
+def fleet_of(feeding: FeedBuilder, group: str | None = None) -> CounterSet:
+    """Return a counter set with all series registered."""
     fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
     fleet.add_series(feeding.names(0))
     return fleet
@@ -34,15 +34,15 @@ def fleet_of(feeding: Feeding, group: str | None = None) -> CounterSet:
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(ENTRIES)
-def test_windows_of_tables_groups_and_service_are_what_was_told(
+def test_windows_of_tables_groups_and_the_service_match_a_recount(
     entries: list[tuple[float, int, str, dict[int, int]]],
 ) -> None:
-    """Two vantages of the same tables, late and future counts, jumps in time: every window of every row is its dictionary's sum."""
-    feeding = Feeding()
+    """The input has two vantages, late and future counts, and jumps in time."""
+    feeding = FeedBuilder()
     feeding.register(["a-1", "b-1"])
     feeding.register(["a-1", "c"], vantage="server")
     fleet, now = fleet_of(feeding, r"^(\w)-"), float(BEGIN)
-    said: list[tuple[int, int, int, int]] = []
+    added: list[tuple[int, int, int, int]] = []
     for step, late, place, counts in entries:
         now += step
         entry = feeding.entry(now, {place: counts}, int(now) - late)
@@ -52,7 +52,7 @@ def test_windows_of_tables_groups_and_service_are_what_was_told(
         fleet.ingest(*entry)
         if place in KINDS:
             at = min(int(now) - late, int(now)) // 10 * 10
-            said += [(at, number, KINDS[place], count) for number, count in counts.items()]
+            added += [(at, number, KINDS[place], count) for number, count in counts.items()]
     now += 10
     fleet.tick(now)
     tick = int(now) // 10 * 10
@@ -62,7 +62,7 @@ def test_windows_of_tables_groups_and_service_are_what_was_told(
     for w, segment in enumerate(SEGMENTS):
         since = (tick // segment.width - segment.seconds // segment.width) * segment.width
         expected: list[Counter[tuple[int, int]]] = [Counter(), Counter(), Counter()]
-        for at, number, kind, count in said:
+        for at, number, kind, count in added:
             if at >= since:
                 for level, row in enumerate(rows_of[number]):
                     expected[level][row, kind] += count
@@ -75,8 +75,8 @@ def test_windows_of_tables_groups_and_service_are_what_was_told(
 
 
 def test_calls_and_canaries_are_not_counted() -> None:
-    """Whole calls would count retries twice, canaries have their own judgement: neither has a row."""
-    feeding = Feeding()
+    """Whole calls would count retries twice, and canaries are evaluated separately."""
+    feeding = FeedBuilder()
     feeding.register(["orders"], level="call")
     feeding.register(["orders"], vantage="canary", host="lb-1")
     feeding.register(["orders"])
@@ -87,9 +87,9 @@ def test_calls_and_canaries_are_not_counted() -> None:
     assert fleet.tables.rings.window(0, slice(0, 2))[0].tolist() == [7, 7]
 
 
-def test_tables_may_come_between_entries_of_one_tick() -> None:
-    """What was counted of known tables stays theirs when new ones are learned before the tick."""
-    feeding = Feeding()
+def test_tables_may_be_added_between_entries_of_one_tick() -> None:
+    """Known tables keep their counts."""
+    feeding = FeedBuilder()
     feeding.register(["one"])
     fleet = fleet_of(feeding)
     fleet.ingest(*feeding.entry(BEGIN, {"success": {0: 5}}))

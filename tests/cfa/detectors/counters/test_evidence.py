@@ -26,10 +26,10 @@ TICKS = st.lists(
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(TICKS, st.sampled_from([1e-5, 1e-4, 1e-3]), st.booleans())
-def test_the_seven_alternatives_are_those_of_the_evidence(
+def test_the_seven_alternatives_match_the_scalar_evidence(
     ticks: list[tuple[int, int]], allowed: float, often: bool
 ) -> None:
-    """Weighed when it fails, or at every tick: the states are what cfa.statistics.evidence has after the same requests, to single precision."""
+    """They agree to single precision, whether updated on failures only or at every tick."""
     ours, theirs = BulkSequentialTest(), SequentialTest()
     ours.level_of(allowed)
     theirs.reserve([allowed])
@@ -61,7 +61,7 @@ def test_counted_alternatives_are_fair_from_every_state(allowed: float) -> None:
 
 def test_the_mean_of_the_evidence_is_at_most_the_number_of_updates() -> None:
     """Rows whose failures come in bursts as clustered as is allowed: E[M] ≤ t, which is what bounds false pages."""
-    dice, rows, p0, c = np.random.default_rng(3), 2_000, 1e-2, CLUSTERING
+    rng, rows, p0, c = np.random.default_rng(3), 2_000, 1e-2, CLUSTERING
     detector = BulkSequentialTest()
     detector.level_of(p0)
     detector.reserve(rows)
@@ -70,7 +70,7 @@ def test_the_mean_of_the_evidence_is_at_most_the_number_of_updates() -> None:
     for _ in range(ticks):
         bad = np.zeros(rows, np.int64)
         for _ in range(n):
-            failed = dice.random(rows) < np.where(failed, c, p0)
+            failed = rng.random(rows) < np.where(failed, c, p0)
             bad += failed
         log_m = detector.update_rows(every, bad, n - bad)
         detector.add_successes(n - bad)
@@ -92,8 +92,8 @@ def ticks_until(detector: BulkSequentialTest, rate: int, share: float, threshold
 @pytest.mark.parametrize(
     ("rate", "share", "most"), [(1000, 0.01, 1), (1000, 0.5, 1), (100, 0.05, 1), (10, 1.0, 1), (1, 1.0, 3)]
 )
-def test_busy_tables_are_not_blind(rate: int, share: float, most: int) -> None:
-    """One table of a million, after a healthy day, one false page a year for all: it is found within a tick; one of a request a second within three."""
+def test_an_outage_of_one_table_among_a_million_is_detected_quickly(rate: int, share: float, most: int) -> None:
+    """With one false page a year for all, a busy table takes one tick, and one with a request a second takes three."""
     detector = BulkSequentialTest()
     detector.level_of(1e-4)
     detector.add_successes(np.array([86_400 * rate]))
@@ -101,8 +101,8 @@ def test_busy_tables_are_not_blind(rate: int, share: float, most: int) -> None:
     assert ticks_until(detector, rate, share, threshold) <= most
 
 
-def test_rows_that_fail_together_lend_each_other_strength() -> None:
-    """A thousand rows each a thousandth of enough are found together; one of them alone is not; strong ones always are."""
+def test_rows_that_fail_together_are_detected_on_combined_evidence() -> None:
+    """A thousand rows with a thousandth of the threshold each are found together, but not one alone."""
     assert significant_mask(np.full(1000, -log(1000) + 1e-9)).all()
     assert not significant_mask(np.array([-log(1000)])).any()
     assert significant_mask(np.array([-50.0, 0.1, -50.0])).tolist() == [False, True, False]
@@ -111,18 +111,18 @@ def test_rows_that_fail_together_lend_each_other_strength() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("clustered", [False, True])
-def test_false_alarms_at_the_objective_are_no_more_than_allowed(clustered: bool) -> None:
-    """Three hundred rows exactly at their objective, each failure followed by another with 0.3: with 20 alarms allowed in the time, e-d-BH included, fewer come."""
-    dice, rows, ticks, n, p0, allowed = np.random.default_rng(8), 300, 1_200, 100, 1e-3, 20
+def test_false_alarms_at_the_objective_stay_within_the_bound(clustered: bool) -> None:
+    """Three hundred rows are exactly at their objective, and a failure follows another with probability 0.3."""
+    rng, rows, ticks, n, p0, allowed = np.random.default_rng(8), 300, 1_200, 100, 1e-3, 20
     detector, every, alarms = BulkSequentialTest(), np.arange(rows), 0
     detector.level_of(p0)
     detector.reserve(rows)
     false_pages = allowed / (ticks * 10 / SECONDS_PER_YEAR)
     log_a = log_threshold(np.full(rows, n / 10), rows, false_pages)
     for _ in range(ticks):
-        bad = dice.binomial(n, p0, rows)
+        bad = rng.binomial(n, p0, rows)
         if clustered:
-            bad += dice.negative_binomial(np.maximum(bad, 1), 0.7) * (bad > 0)
+            bad += rng.negative_binomial(np.maximum(bad, 1), 0.7) * (bad > 0)
         good = np.maximum(n - bad, 0)
         log_m = detector.update_rows(every, bad, good)
         detector.add_successes(good)

@@ -8,7 +8,7 @@ from cfa.detectors.counters.incidents import TableIncidents
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Increments
-from tests.cfa.detectors.counters.feeding import BEGIN, Feeding
+from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
 from tests.cfa.on_call import messages
 
 
@@ -17,17 +17,17 @@ class Region:
 
     def __init__(self, tables: int, *, vantage: str = "customer", rate: int = 100, group: str | None = None) -> None:
         self.names = [f"team{n % 50}-orders-{n}" for n in range(tables)]
-        self.feeding = Feeding()
+        self.feeding = FeedBuilder()
         self.feeding.register(self.names, vantage=vantage)
         self.fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
         self.fleet.add_series(self.feeding.names(0))
         self.incidents = TableIncidents("local")
-        self.rate, self.at, self.dice = rate, float(BEGIN), np.random.default_rng(5)
+        self.rate, self.at, self.rng = rate, float(BEGIN), np.random.default_rng(5)
         self.share = np.full(2 * tables, 1e-5)
         self.events: list[IncidentEvent] = []
 
     def fail(self, tables: list[int], share: float) -> None:
-        """These tables' reads and writes."""
+        """Make these tables' reads and writes fail."""
         for n in tables:
             self.share[[2 * n, 2 * n + 1]] = share
 
@@ -36,20 +36,20 @@ class Region:
         events = []
         for _ in range(seconds // 10):
             numbers = np.arange(len(self.share), dtype=np.uint32)
-            bad = self.dice.binomial(self.rate, self.share).astype(np.uint32)
+            bad = self.rng.binomial(self.rate, self.share).astype(np.uint32)
             for row, count in (lost or {}).items():
                 bad[row] = count
             failed = np.flatnonzero(bad)
-            told, increments = self.feeding.dense_entry(
+            entry, increments = self.feeding.dense_entry(
                 self.at + 5,
                 [
                     Increments("success", numbers, self.rate - bad),
                     Increments("server_fault", failed.astype(np.uint32), bad[failed]),
                 ],
             )
-            if self.fleet.is_tick_due(told.received_at):
-                events += self.incidents.evaluate(self.fleet.tick(told.received_at), self.fleet)
-            self.fleet.ingest(told, increments)
+            if self.fleet.is_tick_due(entry.received_at):
+                events += self.incidents.evaluate(self.fleet.tick(entry.received_at), self.fleet)
+            self.fleet.ingest(entry, increments)
             self.at += 10
         self.events += events
         return events
@@ -69,14 +69,14 @@ def kinds(events: list[IncidentEvent]) -> list[str]:
 
 
 @pytest.mark.slow
-def test_a_healthy_region_is_silent() -> None:
+def test_a_healthy_region_opens_no_incident() -> None:
     """A thousand tables at a tenth of what their objective allows, for an hour: nothing."""
     region = Region(1000)
     assert region.run(3600) == []
 
 
-def test_one_table_pages_by_its_name_and_is_told_to_be_over() -> None:
-    """All requests of one table fail: a page within three ticks names it, seen by customers; a minute after its end it is over."""
+def test_a_failing_table_pages_by_name_and_resolves() -> None:
+    """It pages within three ticks, as seen by customers, and resolves a minute after the failures end."""
     region = Region(300)
     region.run(600)
     region.fail([7], 1.0)
@@ -98,8 +98,7 @@ def test_one_table_pages_by_its_name_and_is_told_to_be_over() -> None:
     assert region.open == []
 
 
-def test_what_servers_count_is_told_as_theirs() -> None:
-    """The same of counters of servers: the incident says so."""
+def test_an_incident_from_server_counts_names_the_servers_as_its_source() -> None:
     region = Region(300, vantage="server")
     region.run(300)
     region.fail([7], 1.0)
@@ -125,8 +124,8 @@ def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
     assert region.notified(region.run(90)) == ["resolve"]
 
 
-def test_when_more_tables_fail_than_are_weighed_in_a_tick_they_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    """All fail at once: still one page, of the service, at the same tick, that counts them all; and one end."""
+def test_more_failing_tables_than_one_tick_can_evaluate_are_still_one_page(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It comes at the same tick, counts them all, and has one resolution."""
     monkeypatch.setattr("cfa.detectors.counters.block.MAX_UPDATES_PER_TICK", 300)
     region = Region(2_000, rate=20)
     region.run(300)
@@ -139,8 +138,7 @@ def test_when_more_tables_fail_than_are_weighed_in_a_tick_they_take_turns(monkey
     assert region.notified(region.run(120)) == ["resolve"]
 
 
-def test_tables_of_one_group_are_that_group() -> None:
-    """All tables of one team fail: the incident is the team's."""
+def test_failing_tables_of_one_group_are_an_incident_of_that_group() -> None:
     region = Region(5000, group=r"^(team\d+)-")
     region.run(300)
     region.fail(list(range(3, 5000, 50)), 1.0)
@@ -167,7 +165,7 @@ def test_a_failure_that_spreads_stays_one_incident() -> None:
 
 
 def test_a_slow_burn_is_a_ticket() -> None:
-    """One percent of a busy table's requests fails for a minute and a half: certain, but it does not wake anyone yet."""
+    """One percent of a busy table's requests fails for 90 s, which is significant but not yet worth a page."""
     region = Region(300, rate=2000)
     region.run(600)
     region.fail([3], 0.01)
@@ -176,8 +174,7 @@ def test_a_slow_burn_is_a_ticket() -> None:
     assert {event.incident.severity for event in events} == {"ticket"}
 
 
-def test_the_same_feed_gives_the_same_events_from_a_kept_state() -> None:
-    """Cases that are kept and taken back go on as they would have."""
+def test_a_restored_state_gives_the_same_events() -> None:
     region = Region(2000)
     region.run(300)
     region.fail(list(range(30)), 0.5)
@@ -190,9 +187,9 @@ def test_the_same_feed_gives_the_same_events_from_a_kept_state() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("known", "told"), [(True, []), (False, ["opened", "paged"])])
-def test_short_failures_add_up_unless_their_cause_was_told(known: bool, told: list[str]) -> None:
-    """Ten seconds of failure every hundred are one failure that goes on; those that people know the cause of are not."""
+@pytest.mark.parametrize(("known", "expected"), [(True, []), (False, ["opened", "paged"])])
+def test_short_failures_add_up_unless_they_have_a_known_cause(known: bool, expected: list[str]) -> None:
+    """They last ten seconds in every hundred."""
     region = Region(300)
     region.incidents = TableIncidents("local", is_already_reported=lambda *_: is_known)
     region.run(600)
@@ -202,7 +199,7 @@ def test_short_failures_add_up_unless_their_cause_was_told(known: bool, told: li
         events = region.run(10)
         region.fail([7], 1e-5)
         events += region.run(90)
-    assert kinds(events)[:2] == told
+    assert kinds(events)[:2] == expected
 
 
 FAIL_OVER_THEN_CHANCE = {30: {1: 25}, 32: {1: 2}}
@@ -211,9 +208,7 @@ TWO_FAIL_OVERS = {0: {16: 1}, 2: {3: 1}, 10: {25: 1}, 23: {36: 1}, 29: {24: 1, 3
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("rate", "story"), [(50, FAIL_OVER_THEN_CHANCE), (40, TWO_FAIL_OVERS)])
-def test_a_fail_over_wakes_nobody_whatever_fails_by_chance_around_it(
-    rate: int, story: dict[int, dict[int, int]]
-) -> None:
+def test_a_failover_pages_nobody_despite_random_failures_around_it(rate: int, story: dict[int, dict[int, int]]) -> None:
     """Two failures half a minute after a fail-over are no trend; two tables that fail over within a minute are no outage of the service."""
     region = Region(20, vantage="server", rate=rate)
     region.share[:] = 0

@@ -49,7 +49,7 @@ def dense(events: list[tuple[int, int, int]]) -> tuple[np.ndarray | None, ...]:
 @settings(max_examples=150, deadline=None)
 @given(MOVES)
 def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[int, int, int]]]]) -> None:
-    """Whatever comes, however late, and however far time jumps: a window has all events since the beginning of the slot that its length falls into."""
+    """Whatever the lateness or jumps in time, a window has all events since the start of its oldest slot."""
     rings, now = SegmentedWindows(), BEGIN
     events: list[tuple[int, int, int, int]] = []
     rings.advance(now)
@@ -71,8 +71,8 @@ def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[
         ], segment.name
 
 
-def test_many_parts_of_a_slot_become_one() -> None:
-    """Late counts of one moment do not pile up: the number of parts stays small, the counts exact."""
+def test_late_counts_of_one_slot_are_merged() -> None:
+    """The number of parts stays small, and the counts stay exact."""
     rings = SegmentedWindows()
     rings.advance(BEGIN)
     for _ in range(100):
@@ -87,8 +87,7 @@ COUNTS = st.lists(st.sampled_from([0, 0, 0, 1, 7, 255, 256, 65_535, 65_536, 2**3
 
 @settings(deadline=None)
 @given(COUNTS, COUNTS)
-def test_packed_counts_are_the_counts(one: list[int], other: list[int]) -> None:
-    """Packing loses nothing, whatever the sizes; sums of packed columns are the sums."""
+def test_packing_counts_is_lossless(one: list[int], other: list[int]) -> None:
     size = max(len(one), len(other))
     values, more = (np.array(x + [0] * (size - len(x)), np.int64) for x in (one, other))
     total = np.zeros(size, np.int64)
@@ -107,7 +106,7 @@ def test_packed_counts_are_the_counts(one: list[int], other: list[int]) -> None:
 
 
 def test_quiet_rows_and_a_few_huge_ones_take_little_memory() -> None:
-    """A hundred thousand rows with small counts and one of a billion take about a byte a row; failures of a few rows next to nothing."""
+    """A hundred thousand rows with small counts, and one with a billion, take about a byte each."""
     values = np.random.default_rng(1).integers(0, 200, 100_000)
     values[7] = 10**9
     assert pack(values).nbytes < 101_000

@@ -10,12 +10,12 @@ SETS = st.sets(st.integers(0, 40), max_size=20)
 
 
 def rows(values: set[int]) -> np.ndarray:
-    """Ascending."""
+    """Return the rows in ascending order."""
     return np.array(sorted(values), np.int64)
 
 
 @given(SETS, SETS, SETS)
-def test_set_algebra(a: set[int], b: set[int], c: set[int]) -> None:
+def test_operations_match_python_sets(a: set[int], b: set[int], c: set[int]) -> None:
     """Union, difference, membership, halves and sides."""
     assert union(rows(a), rows(b), rows(c)).tolist() == sorted(a | b | c)
     assert minus(rows(a), rows(b)).tolist() == sorted(a - b)

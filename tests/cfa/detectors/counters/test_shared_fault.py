@@ -41,7 +41,7 @@ def with_failing_endpoint(fault_seconds: int, seconds: int, failures: Callable[[
 
 
 @pytest.mark.parametrize(("customers_fail", "side"), [(7, "both"), (0, "server")])
-def test_side_names_everybody_who_counts_the_failures(customers_fail: int, side: str) -> None:
+def test_side_names_every_source_that_counts_the_failures(customers_fail: int, side: str) -> None:
     failures = {Vantage.CUSTOMER: lambda s: customers_fail * (s >= 10), Vantage.SERVER: lambda s: 7 * (s >= 10)}
     assert [(page.scope, page.side) for page in pages(World(scraping=False), 60, failures)] == [(ORDERS, side)]
 

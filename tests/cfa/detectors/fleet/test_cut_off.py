@@ -25,7 +25,7 @@ def shop_down(since, until):
 
 @TIMINGS
 @pytest.mark.parametrize("late_by", [0, 90], ids=["still open", "resolved already"])
-def test_a_cut_off_centre_is_one_calm_message_and_costs_nothing(centre, every, late_by):
+def test_a_cut_off_centre_sends_one_message_without_paging_and_adds_no_downtime(centre, every, late_by):
     centre.cut(late_by=late_by)
     assert centre.waiting() == [("resolve", CENTRE_CUT_OFF)]
     assert FALSE_ALARM in centre.titles()

@@ -59,7 +59,7 @@ def test_a_problem_is_one_ticket_after_a_minute_also_across_restarts(fault, open
 
 
 @pytest.mark.parametrize("fault", [fault for fault, _, _ in PROBLEMS])
-def test_silence_ends_no_ticket_and_removal_is_no_recovery(fault):
+def test_missing_reports_close_no_ticket_and_removal_is_no_recovery(fault):
     story = started()
     story.set("az2", **fault)
     story.run(80)
@@ -84,7 +84,7 @@ def test_a_new_location_gets_ten_minutes():
     assert story.titles() == ["TICKET location far has never reported", "RESOLVED location far: reporting"]
 
 
-def test_one_of_several_hosts_may_go_and_takes_its_problems_along():
+def test_one_of_several_hosts_may_stop_and_its_problems_end_with_it():
     story = started()
     story.hosts["spare"] = Host("spare", "az1", digest="old")
     story.run(20)
@@ -196,7 +196,7 @@ def test_a_check_that_is_given_to_a_silent_location_is_a_ticket_of_its_own():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("only", "tickets"), [((), []), (("az1",), ["location_silent"])])
-def test_a_dark_zone_has_its_page_and_no_ticket_unless_a_check_runs_only_there(only, tickets):
+def test_a_silent_zone_has_its_page_and_no_ticket_unless_a_check_runs_only_there(only, tickets):
     world, config = World(), CfaConfig()
     power_off(world, 5, 90, "az1")
     inventory = Inventory(locations=ZONES, endpoints={"carts": only})
@@ -220,7 +220,7 @@ def test_a_resolved_ticket_returns_only_after_a_recovery():
     assert story.titles()[2:] == ["TICKET location az2 is silent"]
 
 
-def test_a_snapshot_from_before_the_fleet_detector_goes_on():
+def test_a_snapshot_from_before_the_fleet_detector_is_restored():
     """Version 11 has a page for shop and a certificate ticket for blog, and az3 has just stopped."""
     story = FleetStory({"shop": {}, "blog": {}})
     data = zlib.decompress((SNAPSHOTS / "three_locations.11").read_bytes())

@@ -238,7 +238,7 @@ async def test_a_reminder_that_fell_due_during_a_restart_is_sent_once(site):
         assert await site.pages() == ["trigger", "update", "resolve"]
 
 
-async def test_neither_a_stop_nor_a_sleeping_machine_misses_a_beat(site):
+async def test_neither_a_stop_nor_a_sleeping_machine_counts_as_a_missed_run(site):
     async with site.engine():
         await site.ping()
     site.now += 3 * DAY
@@ -379,7 +379,7 @@ async def test_a_standby_relays_pings_and_takes_over_their_state(site):
 
 
 @pytest.mark.peer("curl")
-async def test_the_guide_s_example_reports_a_failed_backup(site):
+async def test_the_guides_example_reports_a_failed_backup(site):
     guide = (Path(__file__).parents[4] / "docs/guide/heartbeats.md").read_text()
     settings, script = re.findall(r"```\w+\n(.*?)```", guide, re.DOTALL)
     program("curl")

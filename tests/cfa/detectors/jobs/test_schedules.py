@@ -99,7 +99,7 @@ def test_starts_and_logs_do_not_stand_in_for_a_success():
 
 @BOTH
 @pytest.mark.parametrize("before_deadline", [HOUR + 1, 600, 1])
-def test_a_reload_excuses_nothing(heartbeat, before_deadline):
+def test_a_reload_does_not_postpone_a_deadline(heartbeat, before_deadline):
     story = after_first_run(heartbeat)
     story.wait(DAY + HOUR - before_deadline)
     story.switch_off(15)
@@ -164,7 +164,7 @@ def test_two_lost_pings_in_a_row_page_nobody(heartbeat):
 
 
 @BOTH
-def test_restarts_every_twenty_minutes_delay_the_page_by_two_beats(heartbeat):
+def test_restarts_every_twenty_minutes_delay_the_page_by_two_runs(heartbeat):
     story = after_first_run(heartbeat)
     while story.second < 5 * DAY:
         story.wait(1180)

@@ -36,7 +36,7 @@ def test_each_run_counts_once(heartbeat, steps, expected) -> None:
     assert counts(story) == expected
 
 
-def test_runs_with_ids_are_told_apart() -> None:
+def test_runs_with_ids_are_counted_separately() -> None:
     story = JobStory({"backup": {"heartbeat": DAILY}})
     assert counts(story) == (None, None)
     for run_id in (FIRST, SECOND, FIRST):
@@ -44,7 +44,7 @@ def test_runs_with_ids_are_told_apart() -> None:
     assert counts(story) == (2, 2)
 
 
-def test_an_excused_beat_is_no_run_and_a_restart_loses_none() -> None:
+def test_an_excused_run_is_not_counted_and_a_restart_loses_none() -> None:
     story = after_first_run()
     story.switch_off(26 * HOUR)
     story.wait(22 * HOUR, step=HOUR)

@@ -5,12 +5,15 @@ from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, TargetState
 
 
-def told(at, **nodes):
-    """What the collector tells of nodes (``az1_1``: az1-node-1): age of the oldest unarchived entry, or (age, budget spent)."""
+def archive_entry(at, **nodes):
+    """Return an entry with each node's age of the oldest unarchived entry, or (age, budget spent).
+
+    ``az1_1`` is az1-node-1.
+    """
     targets = []
-    for name, said in nodes.items():
+    for name, gauges in nodes.items():
         zone, number = name.split("_")
-        age, spent = said if isinstance(said, tuple) else (said, 0.01)
+        age, spent = gauges if isinstance(gauges, tuple) else (gauges, 0.01)
         targets.append(
             TargetState(
                 target=f"{zone}-node-{number}", zone=zone, role="node", up=True, at=at, gauges={AGE: age, BUDGET: spent}

@@ -8,14 +8,14 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.messages.labels import alert_labels
 from collector.scrape.exposition import read
-from tests.cfa.detectors.rules.archive_samples import told
+from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.on_call import with_kinds
 
 NOW = 1_764_000_000.0
 
 
 class Story:
-    """A detector that is told something every ten seconds, and its incidents."""
+    """A detector that gets an entry every ten seconds, and its incidents."""
 
     def __init__(self):
         self.detector, self.incidents = StalledArchiveDetector("local", DurabilityConfig()), OpenIncidents()
@@ -23,12 +23,12 @@ class Story:
 
     @property
     def incident(self):
-        """The open one."""
+        """The open incident."""
         return self.incidents.open.get(KEY)
 
-    def hear(self, seconds=10, **nodes):
-        """The nodes say this, and ``seconds`` pass."""
-        self.detector.ingest(told(self.at, **nodes))
+    def report(self, seconds=10, **nodes):
+        """Report these gauges while ``seconds`` pass."""
+        self.detector.ingest(archive_entry(self.at, **nodes))
         for _ in range(seconds):
             self.at += 1
             found = self.detector.evaluate(self.at, self.incidents.open.get(self.detector.key))
@@ -37,10 +37,10 @@ class Story:
 
 
 def test_a_short_delay_is_no_incident():
-    """Entries that wait as long as a take-over lasts are nobody's business."""
+    """Entries may wait as long as a failover takes."""
     story = Story()
     for age in (5, 15, 31, 40, 12):
-        assert story.hear(az1_1=age, az1_2=age, az2_1=3) == []
+        assert story.report(az1_1=age, az1_2=age, az2_1=3) == []
 
 
 @pytest.mark.parametrize(
@@ -51,11 +51,11 @@ def test_a_short_delay_is_no_incident():
         ({"az1_1": 70, "az2_1": 70, "az3_1": 5}, {"region": "local"}),
     ],
 )
-def test_the_scope_is_the_narrowest_that_holds_all(nodes, scope):
-    """One node, one zone or the region is named, after all nodes have had time to speak."""
+def test_the_scope_is_the_narrowest_that_covers_all_stalled_nodes(nodes, scope):
+    """It is one node, one zone or the region, chosen after all nodes have had time to report."""
     story = Story()
-    assert story.hear(**nodes) == []
-    assert story.hear(**nodes) == [("opened", None, "ticket", scope)]
+    assert story.report(**nodes) == []
+    assert story.report(**nodes) == [("opened", None, "ticket", scope)]
     incident = story.incident
     assert (incident.category, incident.side, incident.operations) == ("durability", "server", ("write",))
     assert incident.reason == "archive_stalled"
@@ -63,21 +63,21 @@ def test_the_scope_is_the_narrowest_that_holds_all(nodes, scope):
     assert "budget" in incident.summary
 
 
-def test_it_widens_pages_and_closes():
-    """A stall that spreads is told as one incident; half a spent budget pages; when all is archived it resolves."""
+def test_a_spreading_stall_is_one_incident_that_pages_and_resolves():
+    """It pages when half the budget is spent, and resolves when everything is archived."""
     story = Story()
-    story.hear(az1_1=70, az1_2=10)
-    story.hear(az1_1=80, az1_2=20)
-    story.hear(az1_1=90, az1_2=65)
-    assert story.hear(az1_1=90, az1_2=75, az2_1=61)[1:] == [
+    story.report(az1_1=70, az1_2=10)
+    story.report(az1_1=80, az1_2=20)
+    story.report(az1_1=90, az1_2=65)
+    assert story.report(az1_1=90, az1_2=75, az2_1=61)[1:] == [
         ("updated", None, "ticket", {"zone": "az1"}),
         ("updated", None, "ticket", {"region": "local"}),
     ]
-    assert story.hear(az1_1=(100, 0.6), az1_2=85, az2_1=5)[3:] == [("paged", "trigger", "page", {"region": "local"})]
-    story.hear(az1_1=(20, 0.4), az1_2=2, az2_1=5)
+    assert story.report(az1_1=(100, 0.6), az1_2=85, az2_1=5)[3:] == [("paged", "trigger", "page", {"region": "local"})]
+    story.report(az1_1=(20, 0.4), az1_2=2, az2_1=5)
     assert len(story.events) == 4
-    story.hear(az1_1=(2, 0.02), az1_2=2, az2_1=5)
-    assert story.hear(az1_1=(2, 0.02), az1_2=2, az2_1=5)[4:] == [("closed", "resolve", "page", {"region": "local"})]
+    story.report(az1_1=(2, 0.02), az1_2=2, az2_1=5)
+    assert story.report(az1_1=(2, 0.02), az1_2=2, az2_1=5)[4:] == [("closed", "resolve", "page", {"region": "local"})]
     assert story.incident is None
     assert [entry.event for entry in story.incidents.closed[0].timeline] == [
         "opened",
@@ -89,39 +89,38 @@ def test_it_widens_pages_and_closes():
 
 
 def test_a_budget_that_is_half_spent_pages_at_once():
-    """A node that grows fast pages without the ticket's detour."""
+    """A node whose log grows fast pages without a ticket first."""
     story = Story()
-    story.hear(20, az3_1=(5, 0.7))
-    assert [event[:3] for event in story.hear(az3_1=(5, 0.7))] == [
+    story.report(20, az3_1=(5, 0.7))
+    assert [event[:3] for event in story.report(az3_1=(5, 0.7))] == [
         ("opened", None, "page"),
         ("paged", "trigger", "page"),
     ]
 
 
-def test_a_node_that_is_gone_is_forgotten():
-    """A node that is not heard of any more does not keep an incident open for ever."""
+def test_a_node_that_stops_reporting_does_not_keep_an_incident_open():
     story = Story()
-    story.hear(az1_1=70)
-    story.hear(az1_1=80)
+    story.report(az1_1=70)
+    story.report(az1_1=80)
     assert story.incident is not None
-    story.hear(330, az2_1=1)
+    story.report(330, az2_1=1)
     assert story.incident is None
 
 
-def test_the_judgement_carries_it_through_a_restart():
-    """The ticket is in the judgement's incidents, survives a snapshot, and a replay opens no second one."""
-    judgement = Evaluator(CfaConfig())
+def test_the_ticket_survives_a_restart_of_the_evaluator():
+    """A replay opens no second one."""
+    evaluator = Evaluator(CfaConfig())
     for second in range(30):
-        judgement.step(told(NOW + second, az1_1=70, az1_2=70))
-    assert [i.scope for i in judgement.incidents()] == [{"zone": "az1"}]
-    assert judgement.status(NOW + 30)["incidents_open"] == 1
-    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
-    assert again.incidents() == judgement.incidents()
-    assert again.step(told(NOW + 31, az1_1=70, az1_2=70)) == []
+        evaluator.step(archive_entry(NOW + second, az1_1=70, az1_2=70))
+    assert [i.scope for i in evaluator.incidents()] == [{"zone": "az1"}]
+    assert evaluator.status(NOW + 30)["incidents_open"] == 1
+    again = Evaluator.restore(CfaConfig(), evaluator.snapshot())
+    assert again.incidents() == evaluator.incidents()
+    assert again.step(archive_entry(NOW + 31, az1_1=70, az1_2=70)) == []
 
 
-def test_the_worst_of_each_gauge_is_read_from_a_page():
-    """Of a node's page the highest sample of each durability gauge is taken; other gauges are not looked at."""
+def test_the_highest_sample_of_each_durability_gauge_is_read():
+    """Other gauges are ignored."""
     lines = (
         "# HELP store_archive_oldest_unarchived_age_seconds x",
         'store_archive_oldest_unarchived_age_seconds{table="a b",partition="0"} 3.5',

@@ -17,36 +17,36 @@ from tests.cfa.on_call import messages
 ENDS = "ends at 2027-01-09 12:00 UTC"
 
 
-def renewed(judgement: Evaluator, second: int, **which: str) -> list[IncidentEvent]:
+def renewed(evaluator: Evaluator, second: int, **which: str) -> list[IncidentEvent]:
     """Return the events of just enough successes without a warning."""
     seconds = (second + 8 * n for n in range(RENEWED_SUCCESSES))
-    return certificate_events(judgement, (answered(at, ends=None, **which) for at in seconds))
+    return certificate_events(evaluator, (answered(at, ends=None, **which) for at in seconds))
 
 
 def certificate_events(evaluator: Evaluator, entries: Iterable[FeedEntry]) -> list[IncidentEvent]:
     return [event for entry in entries for event in evaluator.step(entry) if "certificates" in event.incident.id]
 
 
-def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_is_at_100_percent() -> None:
+def test_one_ticket_lasts_from_the_first_warning_to_the_renewal_and_costs_no_availability() -> None:
     """Also over a restart, and while only some of the name's addresses have the new certificate."""
-    judgement = Evaluator(CfaConfig())
-    (opened,) = judgement.step(answered(0, ends=ENDS))
+    evaluator = Evaluator(CfaConfig())
+    (opened,) = evaluator.step(answered(0, ends=ENDS))
     assert (opened.event, opened.incident.severity) == ("opened", "ticket")
     assert opened.incident.scope == {"service": "shop"}
     assert "shop-tls" in opened.incident.summary
     assert ENDS in opened.incident.summary
-    judgement = Evaluator.restore(CfaConfig(), judgement.snapshot())
+    evaluator = Evaluator.restore(CfaConfig(), evaluator.snapshot())
     for second in range(1, 60):
-        assert judgement.step(answered(second, ends=None if second % 3 else ENDS)) == []
-    good, bad, excluded = np.moveaxis(judgement.statistics.windows.sums, -1, 0)[:3]
+        assert evaluator.step(answered(second, ends=None if second % 3 else ENDS)) == []
+    good, bad, excluded = np.moveaxis(evaluator.statistics.windows.sums, -1, 0)[:3]
     assert good.max() == 60
     assert not bad.any()
     assert not excluded.any()
-    (closed,) = renewed(judgement, 60)
+    (closed,) = renewed(evaluator, 60)
     assert (closed.event, messages([opened, closed])) == ("closed", [])
 
 
-def test_a_services_second_certificate_is_news_of_its_ticket_and_a_closed_one_stays_closed() -> None:
+def test_a_services_second_certificate_updates_its_ticket_and_a_closed_one_stays_closed() -> None:
     evaluator = Evaluator(CfaConfig())
     (opened,) = evaluator.step(answered(0, ends=ENDS))
     (other,) = evaluator.step(answered(0, ends=ENDS, check="mail-tls", service="mail"))
@@ -58,7 +58,7 @@ def test_a_services_second_certificate_is_news_of_its_ticket_and_a_closed_one_st
     assert evaluator.step(answered(160, ends=ENDS, check="cart-tls")) == []
 
 
-def test_each_team_hears_only_of_its_own_service_and_not_while_that_is_muted() -> None:
+def test_each_team_is_notified_only_of_its_own_service_and_not_while_that_is_muted() -> None:
     names = ("shop", "mail", "blog")
     hooks = [{"name": n, "kind": "webhook", "url": f"http://{n}.test/", "severities": ["ticket"]} for n in names]
     routes = [{"tables": [name], "to": [name]} for name in names]
@@ -67,8 +67,10 @@ def test_each_team_hears_only_of_its_own_service_and_not_while_that_is_muted() -
     story.deliver("az1", [answered(0, ends=ENDS, check=name, service=name).readings[0] for name in names])
     story.restart()
     story.run(160, lambda probe: False if probe.service == "shop" else None, step=4)
-    heard = [[(sent.incident.state, *sent.incident.blast_radius.tables) for sent in story.to(name)] for name in names]
-    assert heard == [[("open", "shop"), ("closed", "shop")], [("open", "mail")], []]
+    received = [
+        [(sent.incident.state, *sent.incident.blast_radius.tables) for sent in story.to(name)] for name in names
+    ]
+    assert received == [[("open", "shop"), ("closed", "shop")], [("open", "mail")], []]
 
 
 def test_a_shared_ticket_of_an_earlier_release_keeps_its_services(monkeypatch) -> None:
@@ -82,11 +84,11 @@ def test_a_shared_ticket_of_an_earlier_release_keeps_its_services(monkeypatch) -
     assert {event.incident.id for event in events} == {opened.incident.id}
 
 
-def test_a_check_that_is_asked_no_more_keeps_no_ticket_open() -> None:
-    judgement = Evaluator(CfaConfig())
-    judgement.step(answered(0, ends=ENDS))
+def test_a_check_that_no_longer_runs_keeps_no_ticket_open() -> None:
+    evaluator = Evaluator(CfaConfig())
+    evaluator.step(answered(0, ends=ENDS))
     later = answered(int(CertificateExpiryDetector.forget_seconds) + 1, ends=None, check="another")
-    closed = [event.incident for event in judgement.step(later) if event.event == "closed"]
+    closed = [event.incident for event in evaluator.step(later) if event.event == "closed"]
     assert {"service": "shop"} in [one.scope for one in closed]
 
 

@@ -13,8 +13,8 @@ START = 1_795_000_000.0
 CURSOR = itertools.count(1)
 
 
-def told(
-    judgement: Evaluator,
+def probe_second(
+    evaluator: Evaluator,
     at: float,
     *,
     refused: tuple[str, ...] = (),
@@ -42,14 +42,16 @@ def told(
             for e in good
         ),
     )
-    return judgement.step(entry)
+    return evaluator.step(entry)
 
 
-def test_an_expired_key_is_one_ticket_that_says_so_and_ends_with_a_new_key() -> None:
+def test_an_expired_key_is_one_ticket_that_ends_with_a_new_key() -> None:
     """It opens after ten seconds, also across a restart, and closes with the first answer."""
-    judgement, config = Evaluator(CfaConfig()), CfaConfig()
-    told(judgement, 0.0, good=("carts", "users"))
-    events = [event for at in range(1, 30) for event in told(judgement, at, refused=("carts",), good=("users",))]
+    evaluator, config = Evaluator(CfaConfig()), CfaConfig()
+    probe_second(evaluator, 0.0, good=("carts", "users"))
+    events = [
+        event for at in range(1, 30) for event in probe_second(evaluator, at, refused=("carts",), good=("users",))
+    ]
     (opened,) = events
     assert (opened.event, opened.incident.severity, opened.incident.scope) == (
         "opened",
@@ -58,23 +60,23 @@ def test_an_expired_key_is_one_ticket_that_says_so_and_ends_with_a_new_key() -> 
     )
     assert opened.incident.finding == "monitoring_blind"
     assert "carts: the canary's key has expired" in opened.incident.summary
-    again = Evaluator.restore(config, judgement.snapshot())
-    assert told(again, 30.0, refused=("carts",), good=("users",)) == []
-    assert [event.event for event in told(again, 31.0, good=("carts", "users"))] == ["closed"]
+    again = Evaluator.restore(config, evaluator.snapshot())
+    assert probe_second(again, 30.0, refused=("carts",), good=("users",)) == []
+    assert [event.event for event in probe_second(again, 31.0, good=("carts", "users"))] == ["closed"]
 
 
-def test_a_key_that_is_taken_again_at_once_is_told_to_nobody() -> None:
-    """While it is being changed, or by one server only."""
-    judgement = Evaluator(CfaConfig())
+def test_a_briefly_rejected_key_sends_no_message() -> None:
+    """The key may be in rotation, or only one server may reject it."""
+    evaluator = Evaluator(CfaConfig())
     for at in range(60):
-        assert told(judgement, at, refused=("carts",), good=("carts",) if at % 5 == 0 else ()) == []
+        assert probe_second(evaluator, at, refused=("carts",), good=("carts",) if at % 5 == 0 else ()) == []
 
 
-def test_a_list_of_tables_is_no_sign_that_the_canaries_table_is_there() -> None:
-    judgement = Evaluator(CfaConfig())
-    opened = [event.event for at in range(15) for event in told(judgement, at, refused=("carts",))]
+def test_listing_tables_does_not_prove_that_the_canaries_table_exists() -> None:
+    evaluator = Evaluator(CfaConfig())
+    opened = [event.event for at in range(15) for event in probe_second(evaluator, at, refused=("carts",))]
     assert opened == ["opened"]
-    assert told(judgement, 15, good=("carts",), operation=OperationClass.CONTROL) == []
+    assert probe_second(evaluator, 15, good=("carts",), operation=OperationClass.CONTROL) == []
 
 
 def test_the_ticket_of_a_rare_check_stays_open_between_its_probes() -> None:
@@ -83,5 +85,5 @@ def test_the_ticket_of_a_rare_check_stays_open_between_its_probes() -> None:
     ).cfa
     evaluator, events = Evaluator(config), []
     for at in range(0, 1_300, 10):
-        events += told(evaluator, at, refused=() if at % 600 else ("carts",), good=("users",))
+        events += probe_second(evaluator, at, refused=() if at % 600 else ("carts",), good=("users",))
     assert [event.event for event in events] == ["opened"]

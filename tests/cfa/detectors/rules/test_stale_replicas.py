@@ -9,14 +9,14 @@ from cfa.incidents.incident import IncidentEvent
 from tests.cfa.detectors.rules.certificate_samples import answered
 
 
-def probed(judgement: Evaluator, seconds: range, *, stale: bool) -> list[IncidentEvent]:
+def probed(evaluator: Evaluator, seconds: range, *, stale: bool) -> list[IncidentEvent]:
     """A success each second; while it is stale, every other one has a warning."""
     events = []
     for second in seconds:
         entry = answered(second, ends="west" if stale and second % 2 == 0 else None, service="carts/canary")
         (reading,) = entry.readings
         warnings = tuple(replace(one, reason="replica_stale") for one in reading.failures)
-        events += judgement.step(replace(entry, readings=(replace(reading, failures=warnings),)))
+        events += evaluator.step(replace(entry, readings=(replace(reading, failures=warnings),)))
     return events
 
 
@@ -34,5 +34,5 @@ def test_one_ticket_names_the_source_and_lasts_over_a_restart_until_writes_arriv
 
 def test_a_region_that_catches_up_after_its_start_opens_nothing() -> None:
     """Its first reads find old heartbeats."""
-    judgement = Evaluator(CfaConfig())
-    assert probed(judgement, range(5), stale=True) + probed(judgement, range(5, 30), stale=False) == []
+    evaluator = Evaluator(CfaConfig())
+    assert probed(evaluator, range(5), stale=True) + probed(evaluator, range(5, 30), stale=False) == []

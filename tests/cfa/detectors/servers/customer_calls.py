@@ -5,7 +5,7 @@ from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 
 def calls(at: float, host: str, *, good: int, bad: int, level: Level = Level.CALL, table: str = "orders") -> FeedEntry:
-    """What a customer's program counted."""
+    """Return the counts of a customer's program."""
     series = Series(
         vantage=Vantage.CUSTOMER, host=host, zone="az1", operation=OperationClass.WRITE, table=table,
         endpoint="standard", connection=Connection.POOLED, level=level,

@@ -19,7 +19,7 @@ T = 1_764_000_000.0
 
 
 def failed(kind: str = "zone", **given: object) -> FailureBreakdown:
-    """Ten failures that ended while waiting, unless told otherwise."""
+    """Return ten failures, which by default ended while waiting for the response."""
     known: dict = {
         "failures": 10,
         "wrong": 0,
@@ -50,13 +50,13 @@ def failed(kind: str = "zone", **given: object) -> FailureBreakdown:
         ("bad", failed(kind="observer_zone"), "canaries_in_trouble"),
     ],
 )
-def test_findings(verdict: str, what: FailureBreakdown, finding: str) -> None:
-    """Each row of the table; wrong answers come before the servers' word, the witnesses' own trouble before all."""
+def test_the_finding_follows_the_decision_table(verdict: str, what: FailureBreakdown, finding: str) -> None:
+    """Wrong responses take precedence over the servers' view, and the observers' own trouble over everything."""
     assert classify_failure(what, ServerAssessment(verdict=verdict)) == finding  # type: ignore[arg-type]
 
 
-def test_the_routers_words_are_told_to_people() -> None:
-    """How many were asked about and what became of them; words that say nothing are left out."""
+def test_the_message_includes_what_routers_report_about_failed_requests() -> None:
+    """It gives the number of requests looked up and their outcomes, without uninformative ones."""
     assert describe_outcomes({"unknown": 4}) == ""
     assert (
         "of 3 failed requests that routers were asked about, 2 never arrived, 1 arrived and failed"
@@ -64,11 +64,13 @@ def test_the_routers_words_are_told_to_people() -> None:
     )
 
 
-def test_a_routers_word_belongs_to_one_failure_and_is_forgotten_with_it() -> None:
-    """Host and intended start name the failure; a snapshot keeps the words."""
+def test_a_routers_report_belongs_to_one_failure_and_expires_with_it() -> None:
+    """Host and intended start identify the failure. A snapshot keeps the reports."""
     joins = RequestOutcomes()
-    said = (RequestFate(host="az1-canary-1", at=T + 1, fate="not_seen"),)
-    joins.ingest(FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", vantage=Vantage.SERVER, fates=said))
+    reported = (RequestFate(host="az1-canary-1", at=T + 1, fate="not_seen"),)
+    joins.ingest(
+        FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", vantage=Vantage.SERVER, fates=reported)
+    )
     mine = FailedAttempt(
         sequence=1, at=T + 1, received=T + 1, place=0, host="az1-canary-1", reason="deadline", phase="wait",
         endpoint="standard", operation="write",
@@ -80,14 +82,14 @@ def test_a_routers_word_belongs_to_one_failure_and_is_forgotten_with_it() -> Non
     assert not joins.has_outcomes
 
 
-def judged(world: World, seconds: float, *, ticks: bool = False) -> list[IncidentEvent]:
-    """All events; with ``ticks`` somebody looks at the clock each second in between."""
-    judgement, events, last = Evaluator(CfaConfig()), [], START
+def events_of(world: World, seconds: float, *, ticks: bool = False) -> list[IncidentEvent]:
+    """Return all events. With ``ticks``, the evaluator also ticks each second between entries."""
+    evaluator, events, last = Evaluator(CfaConfig()), [], START
     for entry in world.run(seconds):
         while ticks and last + 1 < entry.received_at:
             last += 1
-            events += judgement.tick(last)
-        events += judgement.step(entry)
+            events += evaluator.tick(last)
+        events += evaluator.step(entry)
     return [event for event in events if event.reason != "figures"]
 
 
@@ -95,14 +97,14 @@ def judged(world: World, seconds: float, *, ticks: bool = False) -> list[Inciden
 @pytest.mark.parametrize(
     ("word", "finding"), [(None, "gray_failure"), ("not_seen", "never_arrived"), ("seen_late", "gray_failure")]
 )
-def test_what_routers_say_of_single_requests_decides_what_it_is(word: str | None, finding: str) -> None:
-    """Servers call themselves well and answers do not come: it is the routers' word about the requests that tells where they are lost."""
+def test_router_reports_on_single_requests_decide_the_finding(word: str | None, finding: str) -> None:
+    """Servers look healthy but responses are missing, so only these reports show where requests are lost."""
     world = World()
     lost = Answer(Outcome.TIMEOUT, "deadline", Phase.WAIT, 2.0, router=False)
     world.during(20.0, 30.0, lambda _, a: lost if a.endpoint == "fips" else None)
-    judgement, found = Evaluator(CfaConfig()), list[IncidentEvent]()
+    evaluator, found = Evaluator(CfaConfig()), list[IncidentEvent]()
     for entry in world.run(40.0):
-        found += judgement.step(entry)
+        found += evaluator.step(entry)
         fates = tuple(
             RequestFate(host=entry.host, at=f.at, fate=word)
             for r in entry.readings
@@ -110,22 +112,22 @@ def test_what_routers_say_of_single_requests_decides_what_it_is(word: str | None
             if word is not None
         )
         if fates:
-            said = FeedEntry(
+            reported = FeedEntry(
                 cursor=1, received_at=entry.received_at, host="collector", zone="", vantage=Vantage.SERVER, fates=fates
             )
-            found += judgement.step(said)
-    (incident,) = judgement.incidents()
+            found += evaluator.step(reported)
+    (incident,) = evaluator.incidents()
     assert (incident.scope, incident.finding, incident.side) == ({"endpoint": "fips"}, finding, "client")
     assert set(incident.fates) == ({word} if word else set())
     assert any(e.event == "paged" for e in found)
 
 
 @pytest.mark.slow
-def test_silent_canaries_are_a_ticket_for_the_monitoring_told_once() -> None:
-    """Servers are well and no canary is heard: one ticket, which closes by itself, and no page of the store."""
+def test_silent_canaries_are_one_ticket_about_monitoring() -> None:
+    """The servers are healthy, so the store does not page. The ticket closes by itself."""
     world = World()
     FAULTS["canaries_down"](world, 20.0, 60.0)
-    events = judged(world, 120.0)
+    events = events_of(world, 120.0)
     assert [(e.event, e.incident.finding, e.incident.category, kind) for e, kind in with_kinds(events)] == [
         ("opened", "monitoring_blind", "monitoring", None),
         ("closed", "monitoring_blind", "monitoring", None),
@@ -135,24 +137,22 @@ def test_silent_canaries_are_a_ticket_for_the_monitoring_told_once() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("ticks", [False, True])
-def test_a_collector_that_is_away_is_the_same_ticket_whoever_notices(ticks: bool) -> None:
-    """A clock that notices live and a replay that only sees the entries give the same incident, once."""
+def test_a_collector_outage_gives_the_same_ticket_live_and_in_a_replay(ticks: bool) -> None:
     world = World()
     FAULTS["collector_down"](world, 20.0, 40.0)
-    events = judged(world, 90.0, ticks=ticks)
+    events = events_of(world, 90.0, ticks=ticks)
     assert [e.event for e in events] == ["opened", "closed"]
     assert events[0].at == events[0].incident.opened_at == pytest.approx(START + 35.1, abs=1.0)
     assert events[0].incident.id == events[1].incident.id
 
 
-def test_nobody_is_missed_who_was_never_heard() -> None:
-    """Before the first canary there is no silence."""
+def test_there_is_no_silence_before_the_first_canary_reports() -> None:
     assert Evaluator(CfaConfig()).tick(T) == []
 
 
 def with_customers(hosts: tuple[str, ...], *, good: int, bad: int, retried: bool = False) -> list[IncidentEvent]:
     """A healthy canary for three minutes; customers whose attempts fail for eighty seconds of them, and their calls too unless ``retried``."""
-    judgement, events = Evaluator(CfaConfig()), []
+    evaluator, events = Evaluator(CfaConfig()), []
     theirs = [
         calls(START + second, host, good=good, bad=bad if 20 <= second < 100 and fails else 0, level=level)
         for second in range(5, 190)
@@ -162,20 +162,20 @@ def with_customers(hosts: tuple[str, ...], *, good: int, bad: int, retried: bool
     canary = [entry for entry in World(scraping=False).run(190.0) if entry.host == "az1-canary-1"]
     entries = sorted([*canary, *theirs], key=lambda entry: entry.received_at)
     for entry in entries:
-        events += judgement.step(entry)
+        events += evaluator.step(entry)
     return [event for event in events if event.reason != "figures"]
 
 
-def told(events: list[IncidentEvent]) -> list[tuple[str, str, str, str, str | None]]:
-    """What a story comes to."""
+def summarize(events: list[IncidentEvent]) -> list[tuple[str, str, str, str, str | None]]:
+    """Return the outcome of a story."""
     return [(e.event, e.incident.severity, e.reason, e.incident.finding, kind) for e, kind in with_kinds(events)]
 
 
 @pytest.mark.slow
-def test_two_customers_whose_calls_fail_are_a_page_while_canaries_are_well() -> None:
-    """Most calls of two programs fail: a page that names table and hosts, and its end is told."""
+def test_failing_calls_of_two_customers_page_although_canaries_are_healthy() -> None:
+    """The page names the table and the hosts, and is resolved."""
     events = with_customers(("shop", "till"), good=5, bad=8)
-    assert told(events) == [
+    assert summarize(events) == [
         ("opened", "page", "evidence_and_sustained_failure", "not_covered", None),
         ("paged", "page", "evidence_and_sustained_failure", "not_covered", "trigger"),
         ("closed", "page", "recovered", "not_covered", "resolve"),
@@ -186,8 +186,8 @@ def test_two_customers_whose_calls_fail_are_a_page_while_canaries_are_well() -> 
 
 
 @pytest.mark.slow
-def test_one_customer_alone_may_be_at_fault_itself() -> None:
-    """Nobody is woken for what a single program tells of, and it leaves a trace."""
+def test_failures_of_a_single_customer_are_recorded_but_page_nobody() -> None:
+    """The customer's program may itself be at fault."""
     events = with_customers(("shop",), good=5, bad=8)
     assert [(e.event, e.incident.severity, kind) for e, kind in with_kinds(events)] == [
         ("opened", "ticket", None),
@@ -197,17 +197,17 @@ def test_one_customer_alone_may_be_at_fault_itself() -> None:
 
 
 @pytest.mark.slow
-def test_what_retries_mask_is_a_ticket() -> None:
-    """Attempts fail and the calls that they belong to succeed: nobody is hurt yet."""
+def test_failures_that_retries_hide_are_a_ticket() -> None:
+    """Attempts fail but their calls succeed, so nobody is affected yet."""
     events = with_customers(("shop", "till"), good=5, bad=8, retried=True)
-    assert told(events)[0] == ("opened", "ticket", "masked_by_retries", "masked_by_retries", None)
+    assert summarize(events)[0] == ("opened", "ticket", "masked_by_retries", "masked_by_retries", None)
     assert "retries mask it" in events[0].incident.summary
     assert messages(events) == []
 
 
 @pytest.mark.slow
 def test_few_failures_are_a_ticket() -> None:
-    """Evidence without materiality does not wake anyone."""
+    """They are significant, but too few to page."""
     events = with_customers(("shop", "till"), good=300, bad=3)
     assert [(e.event, e.incident.severity, kind) for e, kind in with_kinds(events)] == [
         ("opened", "ticket", None),
@@ -215,16 +215,16 @@ def test_few_failures_are_a_ticket() -> None:
     ]
 
 
-def test_a_snapshot_keeps_what_customers_and_silence_have_told() -> None:
-    """A judgement restored in the middle goes on as the one that was not."""
-    judgement = Evaluator(CfaConfig())
+def test_a_snapshot_keeps_customer_evidence_and_silence() -> None:
+    """An evaluator restored halfway continues like an uninterrupted one."""
+    evaluator = Evaluator(CfaConfig())
     for entry in World(scraping=False).run(10.0):
-        judgement.step(entry)
+        evaluator.step(entry)
     for second in range(10, 14):
-        judgement.step(calls(START + second, "shop", good=1, bad=9))
-    restored = Evaluator.restore(CfaConfig(), judgement.snapshot())
+        evaluator.step(calls(START + second, "shop", good=1, bad=9))
+    restored = Evaluator.restore(CfaConfig(), evaluator.snapshot())
     later = [calls(START + second, host, good=1, bad=9) for second in range(14, 60) for host in ("shop", "till")]
-    one = [(e.event, e.incident.id) for entry in later for e in judgement.step(entry)]
+    one = [(e.event, e.incident.id) for entry in later for e in evaluator.step(entry)]
     two = [(e.event, e.incident.id) for entry in later for e in restored.step(entry)]
     assert one == two
     assert [event for event, _ in one] == ["paged"] or ("opened" in dict(one))

@@ -58,13 +58,13 @@ def view(*entries: FeedEntry) -> ServersView:
         ([scrape(3, "az1-router-1", bad=50)], {"table": "orders"}, "ok"),
     ],
 )
-def test_verdict(entries: list[FeedEntry], scope: dict[str, str], verdict: str) -> None:
-    """Only what servers said after the failure counts, and only servers within the scope."""
+def test_the_verdict_uses_only_later_reports_of_servers_within_the_scope(
+    entries: list[FeedEntry], scope: dict[str, str], verdict: str
+) -> None:
     assert view(*entries).assess(scope, T, 40).verdict == verdict
 
 
-def test_counts_prove_a_server_up() -> None:
-    """A server that brings counts is up, though its state was not told again; one that was told down since is not."""
+def test_counts_prove_that_a_server_is_up_unless_it_was_reported_down_since() -> None:
     known = view(scrape(-20, "az1-router-1"))
     later = scrape(5, "az1-router-1")
     known.ingest(FeedEntry(**{f: getattr(later, f) for f in later.__slots__ if f != "targets"}))
@@ -85,6 +85,8 @@ def test_counts_prove_a_server_up() -> None:
         ("unknown", {}, "both"),
     ],
 )
-def test_side(verdict: str, phases: dict[str | None, int], side: str) -> None:
-    """Servers that are well leave it to the client's side; without their word the failed phase tells."""
+def test_the_side_follows_the_servers_health_or_else_the_failed_phase(
+    verdict: str, phases: dict[str | None, int], side: str
+) -> None:
+    """If the servers are healthy, the fault is on the client's side."""
     assert side_of(ServerAssessment(verdict=verdict), phases) == side  # type: ignore[arg-type]

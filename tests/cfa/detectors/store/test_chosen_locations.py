@@ -7,7 +7,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
-from tests.cfa.engine.feeding import fed
+from tests.cfa.engine.feeding import evaluate
 from tests.cfa.world import ENDPOINTS, REFUSED, START, ZONES, World
 
 
@@ -23,7 +23,7 @@ def incidents(chosen, fails):
         replace(entry, readings=tuple(r for r in entry.readings if entry.zone in chosen.get(r.series.endpoint, ZONES)))
         for entry in world.run(22)
     )
-    return fed(entries, evaluator(chosen))[0].incidents()
+    return evaluate(entries, evaluator(chosen))[0].incidents()
 
 
 @pytest.mark.slow
@@ -41,7 +41,7 @@ def test_a_location_that_others_contradict_still_gives_a_ticket():
 
 
 def test_the_matrix_leaves_out_a_location_that_is_no_longer_chosen():
-    engine, _ = fed(World(scraping=False).run(3), evaluator({ENDPOINTS[0]: ("az2",)}))
+    engine, _ = evaluate(World(scraping=False).run(3), evaluator({ENDPOINTS[0]: ("az2",)}))
     matrix = engine.status(START + 4)["matrix"]
     assert {cell["zone"] for cell in matrix if cell["endpoint"] == ENDPOINTS[0]} == {"az2"}
     assert {cell["zone"] for cell in matrix if cell["endpoint"] == ENDPOINTS[1]} == set(ZONES)

@@ -23,17 +23,16 @@ def test_routers_of_a_zone_that_cannot_reach_a_node_are_named_as_the_path() -> N
 
 
 def test_a_silence_of_the_node_or_of_its_zone_covers_the_path() -> None:
-    """Whoever works on the node has cut the path; whoever works elsewhere has not."""
+    """A silence of anything else does not."""
     place = expand_scope({"from": "az1", "node": "az2-node-1"}, "local", {"az2-node-1": "az2"})
     covered = {"node=az2-node-1": True, "zone=az2": True, "from=az1": True, "zone=az1": False, "node=az2-node-2": False}
-    for said, expected in covered.items():
-        scope = dict([said.split("=")])
+    for muted, expected in covered.items():
+        scope = dict([muted.split("=")])
         mute = Mute(id="s-1", kind="silence", scope=scope, starts_at=START, ends_at=START + 60, author="ann")
-        assert mute.covers(place) is expected, said
+        assert mute.covers(place) is expected, muted
 
 
-def test_a_drill_writes_a_path_as_faults_do() -> None:
-    """The scope that is expected is the one that the incident will have."""
+def test_a_drills_path_scope_equals_the_incidents() -> None:
     expected = parse(CUT, "cut.yaml").expect.expected_incident
     assert expected is not None
     assert expected.scope == {"from": "az1", "node": "az2-node-1"}

@@ -35,7 +35,7 @@ FAULTS = {
 
 @pytest.mark.parametrize("share", [1.0, 0.3])
 @pytest.mark.parametrize("name", FAULTS)
-def test_one_fault(name: str, share: float) -> None:
+def test_a_single_fault_is_named_exactly(name: str, share: float) -> None:
     """One fault of any kind, total or partial, is named exactly, with its refinement."""
     scope, connection, side, hits = FAULTS[name]
     rng = random.Random(7)
@@ -44,8 +44,7 @@ def test_one_fault(name: str, share: float) -> None:
     assert (found[0].connection, found[0].side) == (connection, side)
 
 
-def test_two_faults() -> None:
-    """Two faults at once are two explanations, neither of them the region."""
+def test_two_faults_are_two_explanations_and_not_the_region() -> None:
     cube, found = explain(
         [(p, p.router == "az1-router-1" or (p.endpoint, p.connection) == ("fips", "fresh")) for p in attempts(1_500)]
     )
@@ -54,7 +53,7 @@ def test_two_faults() -> None:
 
 
 def test_a_bad_version_on_one_router_is_named_as_the_version() -> None:
-    """Of two explanations as good as each other, the one that was just deployed; a version that runs everywhere is the region."""
+    """Of two equally good explanations, the one just deployed wins. A version that runs everywhere is the region."""
     paths = [p._replace(version="2.1.0" if p.router == "az1-router-1" else "2.0.0") for p in attempts(1_500)]
     cube, found = explain([(p, p.version == "2.1.0") for p in paths])
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"version": "2.1.0"}]
@@ -62,7 +61,7 @@ def test_a_bad_version_on_one_router_is_named_as_the_version() -> None:
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"region": "local"}]
 
 
-def test_one_kind_of_question_is_named_when_its_side_is_not_enough() -> None:
+def test_an_operation_is_named_when_reads_or_writes_would_be_too_broad() -> None:
     """Strong reads that fail everywhere are the operation; writes, when only one operation writes, are the region's write side."""
     paths = attempts(1_500)
     cube, found = explain([(p, p.operation == "strong_read") for p in paths])
@@ -71,8 +70,8 @@ def test_one_kind_of_question_is_named_when_its_side_is_not_enough() -> None:
     assert [(scope_of(cube.nodes[e.node]), e.side) for e in found] == [({"region": "local"}, "write")]
 
 
-def test_attempts_without_an_answer_are_explained_by_their_router() -> None:
-    """A zone that never answers is known by the pinned addresses of its routers, though no node is known."""
+def test_attempts_without_a_response_are_attributed_to_their_router() -> None:
+    """A silent zone is identified by the pinned addresses of its routers, although no node is known."""
     paths = [
         p._replace(node=None, node_zone=None) if p.router_zone == "az1" else p
         for p in attempts(1_500)
@@ -83,8 +82,8 @@ def test_attempts_without_an_answer_are_explained_by_their_router() -> None:
 
 
 @pytest.mark.slow
-def test_accuracy_on_few_failures() -> None:
-    """Five failures of a total fault name it nine times in ten; with rare failures elsewhere, too."""
+def test_five_failures_usually_identify_a_total_fault() -> None:
+    """They do so nine times in ten, even with rare failures elsewhere."""
     hits, cases = 0, 60
     for seed in range(cases):
         rng = random.Random(seed)
@@ -102,8 +101,7 @@ def test_accuracy_on_few_failures() -> None:
     assert hits >= 0.9 * cases
 
 
-def test_the_standing_verdict_is_favoured() -> None:
-    """Of two explanations as good as each other, the one that stands stays."""
+def test_a_tie_keeps_the_current_explanation() -> None:
     cube = Cube("local")
     paths = [p for p in attempts(1_500) if p.partition != "p0"]
     paths += [p for p in attempts(4_000, 2) if p.partition == "p0" and p.node == "az1-node-1"]
@@ -120,25 +118,23 @@ def test_the_standing_verdict_is_favoured() -> None:
         )
 
 
-def test_nothing_failed() -> None:
-    """Without failures there is nothing to explain."""
+def test_without_failures_there_is_no_explanation() -> None:
     assert explain([(p, False) for p in attempts(100)])[1] == ()
 
 
 def without_quorum(path: AttemptPath, partition: str = "p5") -> bool:
-    """What needs a majority of a partition fails; its last replica still answers what may be old."""
+    """Fail the requests that need a partition's majority. Its last replica still serves stale reads."""
     return path.partition == partition and path.operation != "eventual_read"
 
 
 def test_a_node_that_serves_other_partitions_well_is_not_blamed_for_one() -> None:
-    """All failures came from the leader, and other replicas answered for the partition: yet it is the partition that is ill."""
+    """All failures came from the leader and other replicas responded, yet the partition is at fault."""
     for seed in range(20):
         cube, found = explain([(p, without_quorum(p)) for p in attempts(700, seed)])
         assert [scope_of(cube.nodes[e.node]) for e in found] == [{"table": "canary", "partition": "p5"}]
 
 
-def test_requests_of_several_partitions_are_as_ill_as_the_worst_of_them() -> None:
-    """Batches that ask a partition without a quorum, too, fail with it: one explanation, not two."""
+def test_batches_that_include_a_failing_partition_are_explained_by_it() -> None:
     for seed in range(8):
         seen = [(p, without_quorum(p)) for p in attempts(1_500, seed)]
         batches = [
@@ -149,8 +145,8 @@ def test_requests_of_several_partitions_are_as_ill_as_the_worst_of_them() -> Non
         assert [scope_of(cube.nodes[e.node]) for e in found] == [{"table": "canary", "partition": "p5"}]
 
 
-def test_batches_that_fail_alone_are_named() -> None:
-    """No partition is ill: then it is the operation."""
+def test_batches_that_fail_alone_are_named_as_the_operation() -> None:
+    """No partition is failing."""
     batches = [p._replace(operation="batch", partition=None, node=None, node_zone=None) for p in attempts(200, 3)]
     cube, found = explain([(p, False) for p in attempts(700)] + [(p, True) for p in batches])
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"operation": "batch"}]

@@ -19,10 +19,10 @@ ONE = {"shop": SHOPS["shop"]}
 
 def pages(services, fails: Fails, *, muted: dict[str, str] | None = None, kind: str = "silence"):
     """The pages of a minute in which ``fails`` holds from second 10 on: scope, and seconds until then."""
-    judgement = Evaluator(CfaConfig())
+    evaluator = Evaluator(CfaConfig())
     if muted:
         mute = Mute(id="m", kind=kind, scope=muted, starts_at=START, ends_at=START + 600, author="ann")
-        judgement.act(
+        evaluator.act(
             RecordedAction(
                 number=1, after=0, at=START, action=OperatorAction(kind="mute", by="ann", subject="m", mute=mute)
             )
@@ -30,7 +30,7 @@ def pages(services, fails: Fails, *, muted: dict[str, str] | None = None, kind: 
     events = [
         event
         for entry in feed(45, lambda second, *what: second >= 10 and fails(second, *what), services)
-        for event in judgement.step(entry)
+        for event in evaluator.step(entry)
     ]
     return triggers(events)
 
@@ -62,59 +62,58 @@ def triggers(events):
         "everything",
     ],
 )
-def test_one_cause_is_one_page_with_its_name(services, fails: Fails, scope: dict[str, str]) -> None:
-    """Within five seconds."""
+def test_one_cause_is_one_page_that_names_it_within_five_seconds(services, fails: Fails, scope: dict[str, str]) -> None:
     ((found, after),) = pages(services, fails)
     assert found == scope
     assert after <= 5
 
 
 @pytest.mark.slow
-def test_a_zone_that_one_service_has_for_itself_is_told_as_that_service() -> None:
-    """The zone would explain it as well, but no other service is there to suffer."""
-    judgement = Evaluator(CfaConfig())
+def test_a_zone_with_only_one_service_is_reported_as_that_service() -> None:
+    """The zone would explain the failures equally well."""
+    evaluator = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, *what: second >= 10 and what[2] == "az1"):
         kept = tuple(r for r in entry.readings if (r.series.table == "shop") is (r.series.router_zone == "az1"))
-        events += judgement.step(replace(entry, readings=kept))
+        events += evaluator.step(replace(entry, readings=kept))
     ((found, _),) = triggers(events)
     assert found in ({"service": "shop"}, {"zone": "az1", "service": "shop"})
 
 
 @pytest.mark.slow
-def test_a_service_with_one_table_is_told_as_the_service() -> None:
-    """A DynamoDB endpoint's counts stand under its table; the page comes as soon as for any other service."""
-    judgement = Evaluator(CfaConfig())
+def test_a_service_with_one_table_is_reported_as_the_service() -> None:
+    """A DynamoDB endpoint's counts are stored under its table. It pages as soon as any other service."""
+    evaluator = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, service, *_: second >= 10 and service == "carts"):
-        events += judgement.step(replace(entry, readings=tuple(map(of_table, entry.readings))))
+        events += evaluator.step(replace(entry, readings=tuple(map(of_table, entry.readings))))
     ((found, after),) = triggers(events)
     assert found == {"service": "carts"}
     assert after <= 5
 
 
 def of_table(reading):
-    """What is counted of carts, as of its table."""
+    """Return the counts of carts as those of its table."""
     return as_table(reading, "carts") if reading.series.table == "carts" else reading
 
 
 def as_table(reading, service):
     """Return a check's reading as that of a service's DynamoDB table."""
-    asked = {"table": f"{service}/canary", "operation": OperationClass.STRONG_READ}
-    failures = tuple(replace(failure, **asked) for failure in reading.failures)
-    return replace(reading, series=replace(reading.series, **asked), failures=failures)
+    labels = {"table": f"{service}/canary", "operation": OperationClass.STRONG_READ}
+    failures = tuple(replace(failure, **labels) for failure in reading.failures)
+    return replace(reading, series=replace(reading.series, **labels), failures=failures)
 
 
 @pytest.mark.slow
 def test_an_address_of_no_known_zone_is_named_itself() -> None:
     """One of three addresses of a name is dead."""
-    judgement = Evaluator(CfaConfig())
+    evaluator = Evaluator(CfaConfig())
     events = [
         event
         for entry in feed(
             45, lambda second, service, _, zone: second >= 10 and (service, zone) == ("shop", "az2"), zoned=False
         )
-        for event in judgement.step(entry)
+        for event in evaluator.step(entry)
     ]
     assert [e.incident.scope for e in events if e.event == "paged"] == [{"router": "shop-az2"}]
 
@@ -131,7 +130,7 @@ def test_an_address_of_no_known_zone_is_named_itself() -> None:
     ids=["the service", "its zone", "a check"],
 )
 def test_a_silence_of_a_service_holds_for_each_of_its_parts(fails: Fails, muted: dict[str, str]) -> None:
-    """Also as it was spelled when a service was a table."""
+    """This includes the older spelling, in which a service was a table."""
     assert pages(SHOPS, fails, muted=muted) == []
 
 
@@ -153,7 +152,7 @@ def test_a_service_is_found_among_the_tables_too() -> None:
 
 @pytest.mark.slow
 def test_a_dynamodb_service_that_fails_during_an_outage_of_others_is_announced() -> None:
-    """They share one scan, whose incident about the region takes the newcomer in."""
+    """They share one scan, whose incident about the region absorbs the new failure."""
     services = {name: (name,) for name in ("a", "b", "c", "d", "e", "late")}
     evaluator, events = Evaluator(CfaConfig()), []
     for entry in feed(45, lambda second, service, *_: second >= (30 if service == "late" else 5), services):

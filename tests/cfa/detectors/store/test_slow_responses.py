@@ -34,16 +34,16 @@ def measured(seconds: int, slow: Container[int], *, hosts: int = 6) -> Iterator[
         yield replace(entry, readings=tuple(readings))
 
 
-def said(judgement: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
-    return [event for entry in entries for event in judgement.step(entry) if event.reason != "figures"]
+def events_of(evaluator: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
+    return [event for entry in entries for event in evaluator.step(entry) if event.reason != "figures"]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hosts", [1, 6])
-def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute(hosts: int) -> None:
-    """One page that names the service and says slow, its end, and an availability of 100 % all the while."""
-    judgement = Evaluator(CONFIG)
-    events = said(judgement, measured(260, range(60, 160), hosts=hosts))
+def test_responses_over_the_limit_page_as_slow_within_a_minute(hosts: int) -> None:
+    """The page names the service and is resolved. Availability stays at 100 %."""
+    evaluator = Evaluator(CONFIG)
+    events = events_of(evaluator, measured(260, range(60, 160), hosts=hosts))
     assert [(event.event, kind) for event, kind in with_kinds(events)] == [
         ("opened", None),
         ("paged", "trigger"),
@@ -52,32 +52,30 @@ def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute
     page = events[1]
     assert page.at <= START + 60 + 60
     assert (page.incident.scope, page.incident.category) == ({"service": "shop"}, "latency")
-    told = Notification(
+    notification = Notification(
         incident=page.incident, notify="trigger", n=1, destination="log", at=page.at, reason=page.reason, labels={}
     )
-    text = log_entry(told, MessageContext("http://console"))
+    text = log_entry(notification, MessageContext("http://console"))
     assert "slow" in text.splitlines()[0]
     assert "500 ms" in text
     assert "fail" not in text.splitlines()[0] + text.splitlines()[1]
-    shop = next(row for row in judgement.availability(START + 260) if row["scope"] == {"service": "shop"})
+    shop = next(row for row in evaluator.availability(START + 260) if row["scope"] == {"service": "shop"})
     assert shop["windows"]["5m"]["availability"] == 1.0
 
 
 @pytest.mark.slow
-def test_an_outage_is_no_slowness() -> None:
-    """What fails has one page, of the outage."""
+def test_an_outage_is_not_also_reported_as_slow() -> None:
     entries = feed(200, lambda second, service, *_: service == "shop" and 60 <= second < 160)
-    pages = [event for event in said(Evaluator(CONFIG), entries) if event.event == "paged"]
+    pages = [event for event in events_of(Evaluator(CONFIG), entries) if event.event == "paged"]
     assert [page.incident.category for page in pages] == ["availability"]
 
 
 @pytest.mark.slow
-def test_what_is_slow_outlives_a_restart() -> None:
-    """Half-way through, a snapshot goes on with the same incident."""
+def test_a_latency_incident_survives_a_restart() -> None:
     entries = list(measured(260, range(60, 160)))
     first = Evaluator(CONFIG)
-    before = said(first, iter(one for one in entries if one.received_at < START + 130))
-    after = said(
+    before = events_of(first, iter(one for one in entries if one.received_at < START + 130))
+    after = events_of(
         Evaluator.restore(CONFIG, first.snapshot()), iter(one for one in entries if one.received_at >= START + 130)
     )
     assert [event.event for event in (*before, *after)] == ["opened", "paged", "closed"]
@@ -85,8 +83,8 @@ def test_what_is_slow_outlives_a_restart() -> None:
 
 
 @pytest.mark.slow
-def test_the_message_names_the_check_and_its_latency_and_tells_an_earlier_burst_from_the_start() -> None:
-    last = said(Evaluator(CONFIG), measured(220, {*range(20, 70, 7), *range(113, 220, 3)}, hosts=1))[-1]
+def test_the_message_names_the_check_and_its_latency_and_separates_an_earlier_burst_from_the_start() -> None:
+    last = events_of(Evaluator(CONFIG), measured(220, {*range(20, 70, 7), *range(113, 220, 3)}, hosts=1))[-1]
     message = describe_incident(last.incident, MessageContext("http://console"), last.at)
     assert message.lead.startswith("Slow since 16:01:53 UTC, and earlier at 16:00:20 UTC.")
     assert f"{last.incident.examples[0].endpoint} typically 1 s to 2 s" in message.text

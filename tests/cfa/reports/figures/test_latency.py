@@ -35,22 +35,22 @@ def answers(fast: int, slow: int, *, failed: int = 0, **changes: object) -> Read
     return Reading(series=series, at=WEEK.start + 600, counts=counts, latency=latency)
 
 
-def told(report: Report) -> dict[tuple[str, str], tuple[int, int, str]]:
+def latency_figures(report: Report) -> dict[tuple[str, str], tuple[int, int, str]]:
     return {(one.scope, one.source): (one.n, one.slow, one.verdict) for one in report.latency}
 
 
-async def test_slow_answers_are_held_against_their_own_objective(world: World) -> None:
-    """A slow answer is no failure, and a failure is not slow; availability is as it would be without a limit."""
+async def test_slow_responses_count_against_their_own_objective(world: World) -> None:
+    """A slow response is not a failure, and a failure is not slow. The limit does not change availability."""
     await world.hear([answers(900, 100, failed=1000)])
     report = await report_of(world, objectives=SLOW)
-    assert told(report) == {("shop", "canary"): (1000, 100, "breach")}
+    assert latency_figures(report) == {("shop", "canary"): (1000, 100, "breach")}
     assert report.latency[0].ratio == 0.9
     assert (headline(report).ratio, headline(report).n) == (0.5, 2000)
     assert report.figures == (await report_of(world)).figures
 
 
-async def test_whoever_measured_it_stands_apart(world: World) -> None:
-    """A service has all that is counted under its name; what was asked because another host failed is no sample."""
+async def test_latency_is_reported_separately_for_each_source(world: World) -> None:
+    """A service includes everything counted under its name, except confirmation probes."""
     customer = {
         "vantage": Vantage.CUSTOMER,
         "table": "shop/orders",
@@ -67,7 +67,7 @@ async def test_whoever_measured_it_stands_apart(world: World) -> None:
             answers(0, 9, table="home"),
         ]
     )
-    assert told(await report_of(world, objectives=SLOW)) == {
+    assert latency_figures(await report_of(world, objectives=SLOW)) == {
         ("shop", "canary"): (500, 0, "ok"),
         ("shop", "customer"): (50, 20, "breach"),
         ("shop", "customer_call"): (50, 50, "breach"),
@@ -75,11 +75,10 @@ async def test_whoever_measured_it_stands_apart(world: World) -> None:
     }
 
 
-async def test_what_nobody_measured_is_not_measured(world: World, tmp_path: Path) -> None:
-    """It is never 100 %, on the page and in the files."""
+async def test_unmeasured_latency_is_never_shown_as_100_percent(world: World, tmp_path: Path) -> None:
     await world.hear([answers(0, 0, failed=9)])
     report = await report_of(world, objectives=SLOW)
-    assert told(report) == {("shop", "canary"): (0, 0, "unobserved")}
+    assert latency_figures(report) == {("shop", "canary"): (0, 0, "unobserved")}
     row = re.search(r"<tr><td><strong>shop</strong>.*not measured.*", render(report))
     assert row is not None
     assert "100 %" not in row[0]
@@ -91,8 +90,8 @@ async def test_what_nobody_measured_is_not_measured(world: World, tmp_path: Path
     assert (same["limit_ms"], same["ratio"]) == (500, None)
 
 
-async def test_the_page_names_share_and_promise(world: World) -> None:
-    """And says nothing of speed where no limit was set."""
+async def test_the_page_shows_the_share_and_the_objective(world: World) -> None:
+    """It says nothing about latency where no limit is set."""
     await world.hear([answers(985, 15)])
     page = render(await report_of(world, objectives=SLOW))
     assert ">98.50 %</td><td>99 % within 500 ms</td>" in page
@@ -102,5 +101,5 @@ async def test_the_page_names_share_and_promise(world: World) -> None:
 async def test_a_limit_between_the_standard_bounds_takes_the_place_of_the_next(world: World) -> None:
     await world.hear([answers(900, 100)])
     report = await report_of(world, objectives={"slow": {"shop": {"limit_ms": 300}}})
-    assert told(report) == {("shop", "canary"): (1000, 100, "breach")}
+    assert latency_figures(report) == {("shop", "canary"): (1000, 100, "breach")}
     assert report.latency[0].limit_ms == 300

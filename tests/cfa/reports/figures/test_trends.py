@@ -102,7 +102,7 @@ def timed_trends(until, now, outages):
     return build_trends(counts, [], inventory, lambda *_: 0.999, book=UptimeBook(inventory, record, now))
 
 
-def test_people_see_time_and_programs_keep_the_probes() -> None:
+def test_people_see_downtime_and_json_keeps_the_probe_counts() -> None:
     start, end = LAST_WEEK.start, LAST_WEEK.end
     outages = [("shop", start, 1390), ("shop", start + DAY, 10), ("shop", end, 50), ("gone", start, DAY)]
     trends = timed_trends(end, end + 60, outages)

@@ -107,7 +107,7 @@ async def test_no_format_of_a_public_report_holds_anything_private(tmp_path):
     for name, text in (await everything(Audience("Acme", ("shop",), public=True))).items():
         assert [word for word in private if word in text] == [], name
         if name.endswith((".txt", ".html", ".pdf")):
-            assert all(said in text for said in ("Acme", UPDATE, "down 17 min 10 s")), name
+            assert all(phrase in text for phrase in ("Acme", UPDATE, "down 17 min 10 s")), name
 
 
 @pytest.mark.slow
@@ -205,6 +205,6 @@ def test_a_ticket_for_slow_responses_is_neither_failure_nor_downtime():
     report = report_of(incidents=[replace(slow, category="latency", severity="ticket", paged_at=None)])
     page = render(report)
     assert [one.downtime_seconds for one in (report.uptime[0], *report.outages)] == [0, 0]
-    assert all(said in page for said in ("Ticket: ", "&lt;b&gt;Reindexing"))
+    assert all(phrase in page for phrase in ("Ticket: ", "&lt;b&gt;Reindexing"))
     assert "requests failed" not in page
     assert page.count("one interval late") == 1

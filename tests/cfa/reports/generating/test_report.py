@@ -28,7 +28,7 @@ from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, UNREACHABLE, WEEK, row
-from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
+from tests.cfa.shell_world import FakeCollector, ScriptedEvaluator, entry, eventually, incident, running, serving
 from tests.ports import free_port
 
 
@@ -37,8 +37,7 @@ def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope:
     return found
 
 
-def test_a_dns_outage_is_available_by_the_letter_and_not_for_customers() -> None:
-    """The SLA view says 100 %, the customer view says what customers had."""
+def test_a_dns_outage_is_available_under_the_sla_but_not_for_customers() -> None:
     rows = [row(0, {SUCCESS: 100}), row(1, {UNREACHABLE: 100})]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     letter, customer = figure(report, "canary", "sla"), figure(report, "canary", "customer")
@@ -46,7 +45,7 @@ def test_a_dns_outage_is_available_by_the_letter_and_not_for_customers() -> None
     assert (customer.ratio, customer.verdict, customer.failing_intervals) == (0.5, "breach", 1)
 
 
-def test_vantages_stand_side_by_side_and_nodes_are_not_routers() -> None:
+def test_vantages_are_reported_separately_and_node_counts_are_not_added_to_routers() -> None:
     """Servers are counted at the routers, canaries at the client; a node's share of a request is not another request."""
     rows = [
         row(0, {SUCCESS: 90, FAULT: 10}, Vantage.SERVER, router="az1-router-1"),
@@ -69,23 +68,21 @@ def test_the_region_is_computed_over_its_requests_and_not_over_its_tables() -> N
 
 
 def test_too_few_requests_are_not_a_pass() -> None:
-    """Clean but few: not resolvable, with the number that would be needed."""
+    """The verdict is unresolved, and gives the number of requests that would be needed."""
     report = build_report(TERMS, WEEK, [row(0, {SUCCESS: 300})], now=NOW)
     seen = figure(report, "canary", "customer")
     assert seen.verdict == "not_enough_evidence"
     assert "not resolvable with 300 requests: 29,958" in seen.note
 
 
-def test_a_recused_witness_is_left_out_and_counted() -> None:
-    """What a sick host said changes no figure, but its rows are in the provenance."""
+def test_an_untrusted_hosts_results_are_left_out_but_listed_in_the_provenance() -> None:
     rows = [row(0, {SUCCESS: 100}), row(0, {TIMEOUT: 100}, zone="az2", recused=True)]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, "canary", "customer").bad == 0
     assert (report.provenance.rows, report.provenance.recused_rows) == (2, 1)
 
 
-def test_excluded_intervals_leave_every_figure() -> None:
-    """An excluded outage is in neither view."""
+def test_excluded_intervals_are_in_neither_view() -> None:
     rows = [row(0, {SUCCESS: 100}), row(1, {FAULT: 100})]
     report = build_report(TERMS, WEEK, rows, now=NOW, excluded=frozenset({WEEK.start + 300}))
     assert (figure(report, "canary", "sla").ratio, figure(report, "canary", "sla").intervals) == (1.0, 2015)
@@ -93,7 +90,7 @@ def test_excluded_intervals_leave_every_figure() -> None:
     assert report.excluded_intervals == 1
 
 
-def test_throttles_raise_nothing_and_lower_nothing() -> None:
+def test_throttles_do_not_change_availability() -> None:
     """A throttle is a request and not an error for the SLA, and neither good nor bad for the count."""
     report = build_report(TERMS, WEEK, [row(0, {SUCCESS: 8, FAULT: 1, Outcome.THROTTLED: 1})], now=NOW)
     assert figure(report, "canary", "sla").lost_seconds == pytest.approx(30.0)
@@ -101,8 +98,8 @@ def test_throttles_raise_nothing_and_lower_nothing() -> None:
     assert (counted.n, counted.bad, counted.excluded) == (9, 1, 1)
 
 
-def test_coverage_says_what_nobody_asked() -> None:
-    """An interval is observed in a cell when all operation classes were asked; what was intended and not asked has its reason."""
+def test_coverage_shows_what_was_not_probed_and_why() -> None:
+    """A cell's interval is observed when all operation classes were probed."""
     rows = [
         row(0, {SUCCESS: 1}),
         row(0, {SUCCESS: 1}, operation=OperationClass.STRONG_READ),
@@ -150,7 +147,7 @@ def test_a_week_in_progress_is_provisional() -> None:
 
 @pytest.mark.slow
 def test_a_report_survives_json() -> None:
-    """What the API sends is what the files are made of."""
+    """The files are made from what the API sends."""
     report = rich_report()
     assert msgspec.json.decode(msgspec.json.encode(report), type=Report) == report
 
@@ -170,13 +167,13 @@ def rich_report() -> Report:
         rows.append(
             row(number, {SUCCESS: 9000, FAULT: bad // 2}, Vantage.SERVER, router="az1-router-1", version=1 + bad % 2)
         )
-    told = incident(
+    reported = incident(
         at=WEEK.start + 9000.0,
         state="closed",
         closed_at=WEEK.start + 9070.0,
         scope={"zone": "<script>alert(1)</script> & more"},
     )
-    return build_report(TERMS, WEEK, rows, [_hole(WEEK.start, 7)], [ReportedIncident.of(told)], now=NOW)
+    return build_report(TERMS, WEEK, rows, [_hole(WEEK.start, 7)], [ReportedIncident.of(reported)], now=NOW)
 
 
 class Links(HTMLParser):
@@ -194,7 +191,7 @@ class Links(HTMLParser):
 
 
 @pytest.mark.slow
-def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
+def test_the_page_is_self_contained_and_escapes_its_input() -> None:
     """Nothing is fetched, no script runs, and every headline figure of the report is on the page."""
     report = rich_report()
     page = render(report)
@@ -210,16 +207,15 @@ def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
     assert len(page) < 400_000
 
 
-def test_an_unwatched_week_does_not_boast() -> None:
-    """Without a single observation the page says that nobody looked."""
+def test_a_week_without_observations_says_so() -> None:
     page = render(build_report(TERMS, WEEK, [], now=NOW))
     assert "Nothing was observed in this period" in page
     assert "No interval was observed." in page
     assert not re.search(r'class="big"', page)
 
 
-def test_a_report_of_the_first_minutes_says_when_there_will_be_more() -> None:
-    """Only whole intervals count; that there are none yet is no outage of the measuring."""
+def test_a_report_of_the_first_minutes_says_when_there_will_be_data() -> None:
+    """Only whole intervals count, and having none yet is not a gap in monitoring."""
     page = render(build_report(TERMS, WEEK, [], now=WEEK.start + 3_599.0))
     assert re.search(r"Nothing was observed until \S+ 00:55:00 \(UTC", page)
     assert "fivenines status" in page
@@ -260,7 +256,7 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
 
 
 def test_percentages_are_rounded_down() -> None:
-    """Nobody is told 100 % who did not have it."""
+    """A figure below 100 % is never shown as 100 %."""
     assert availability(0.99999999) == "99.99999 %"
     assert (availability(1.0), availability(None), availability(0.9999)) == ("100 %", "–", "99.99000 %")
     assert [duration(s) for s in (0.25, 58, 250, 7380, None)] == [
@@ -273,8 +269,8 @@ def test_percentages_are_rounded_down() -> None:
 
 
 @pytest.mark.slow
-async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> None:
-    """Collector's ledger → alarm engine's API → CSV and HTML in a folder, and an honest error when nobody answers."""
+async def test_a_report_is_fetched_from_the_engine_and_written_to_files(tmp_path: Path) -> None:
+    """The path is ledger, API, then CSV and HTML. An unreachable engine gives a clear error."""
     collector = FakeCollector(
         entries=[entry(1)],
         intervals=[row(0, {SUCCESS: 99, FAULT: 1}), row(900, {SUCCESS: 5}, Vantage.SERVER, router="r")],
@@ -288,7 +284,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
     async with serving(collector.application()) as url:
         config = CfaConfig(host="127.77.7.1", port=port, collector=url, data_dir=tmp_path / "cfa")
         ready, api = asyncio.Event(), f"http://127.77.7.1:{port}"
-        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedJudgement))):
+        async with running(server.run(config, ready, server.Ports(evaluator_class=ScriptedEvaluator))):
             await ready.wait()
             await eventually(lambda: collector.reads > 1)
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")
@@ -303,14 +299,13 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
         await fetch_report(api, "2026-W46")
 
 
-def test_an_open_page_burns_until_now() -> None:
-    """It has no end yet, and is not over."""
+def test_an_open_page_counts_until_now() -> None:
     page = render(build_report(TERMS, WEEK, [], (), [ReportedIncident.of(incident(at=WEEK.end - 58.5))], now=WEEK.end))
     assert "the outages that paged lasted 1 min in all" in page
 
 
-def test_pages_that_burn_at_the_same_time_burn_once() -> None:
-    """What they have in common is counted once, what is between them not at all."""
+def test_overlapping_pages_are_counted_once() -> None:
+    """The time between pages is not counted."""
     spans = ((0.0, 20.0), (5.0, 15.0), (10.0, 30.0), (100.0, 130.0))
     pages = [
         ReportedIncident.of(incident(str(n), WEEK.end - 198.5 + began, state="closed", closed_at=WEEK.end - 200 + over))
@@ -322,17 +317,17 @@ def test_pages_that_burn_at_the_same_time_burn_once() -> None:
 
 
 @pytest.mark.slow
-def test_unknown_formats_are_refused_with_those_there_are(tmp_path: Path) -> None:
-    """Before anything is written."""
+def test_an_unknown_format_is_rejected_with_the_valid_ones(tmp_path: Path) -> None:
+    """This happens before anything is written."""
     with pytest.raises(ValueError, match="html, csv, json"):
         write_report(rich_report(), ("docx",), tmp_path / "out")
 
 
-async def test_several_ledgers_make_the_report_of_one() -> None:
-    """Rows split over collectors anyhow, and in any order, give the figures of the whole; each table, zone and side."""
-    dice = random.Random(7)
+async def test_several_ledgers_give_the_same_report_as_one() -> None:
+    """The rows may be split among collectors in any way and order."""
+    rng = random.Random(7)
     rows = [
-        row(number, {SUCCESS: dice.randint(1, 99), FAULT: dice.randint(0, 2)}, table=dice.choice(("orders", "carts")))
+        row(number, {SUCCESS: rng.randint(1, 99), FAULT: rng.randint(0, 2)}, table=rng.choice(("orders", "carts")))
         for number in range(40)
         for _ in range(3)
     ]
@@ -355,7 +350,7 @@ async def test_several_ledgers_make_the_report_of_one() -> None:
         return list(report.figures), report.coverage[0].unobserved
 
     whole = build_report(TERMS, WEEK, rows, now=WEEK.end + 1.0)
-    shuffled = dice.sample(rows, len(rows))
+    shuffled = rng.sample(rows, len(rows))
     many = [Ledger(shuffled[:50]), Ledger(shuffled[50:51]), Ledger([]), Ledger(shuffled[51:])]
     assert await figures(Ledger(rows)) == await figures(*many) == await figures(*reversed(many))
     assert (await figures(*many))[1] == len(rows)
@@ -364,8 +359,7 @@ async def test_several_ledgers_make_the_report_of_one() -> None:
 
 
 @pytest.mark.parametrize("vantage", [Vantage.SERVER, Vantage.CUSTOMER])
-def test_the_worst_table_is_shown_whoever_counts_it(vantage: Vantage) -> None:
-    """Of more tables than are shown the worst is among them, also where nobody but the servers sees any."""
+def test_the_worst_table_is_shown_whichever_vantage_counts_it(vantage: Vantage) -> None:
     tables = [f"table-{number:03}" for number in range(300)]
     rows = [row(0, {SUCCESS: 900, FAULT: 1 + 99 * (one == tables[-1])}, vantage, table=one) for one in tables]
     report = build_report(TERMS, WEEK, rows, now=NOW)
@@ -373,8 +367,8 @@ def test_the_worst_table_is_shown_whoever_counts_it(vantage: Vantage) -> None:
     assert report.left_out["table"] == 100
 
 
-def test_time_that_was_excluded_is_neither_good_nor_bad() -> None:
-    """Three quarters of the week are taken out: the mean is that of the rest, for the region and for its tables, and was watched."""
+def test_excluded_time_is_neither_good_nor_bad() -> None:
+    """Three quarters of the week are excluded, and the mean is that of the rest."""
     rows = [row(number, {SUCCESS: 9_998, FAULT: 2}) for number in range(504)]
     outage = [row(number, {FAULT: 10_000}) for number in range(504, 2016)]
     rows += [msgspec.structs.replace(one, excluded=True) for one in outage]
@@ -389,7 +383,7 @@ def test_time_that_was_excluded_is_neither_good_nor_bad() -> None:
 
 
 def test_an_exclusion_of_one_zone_leaves_the_others_in_the_mean() -> None:
-    """The region goes on in that interval with what is left of it; the zone has no such interval."""
+    """The region keeps the rest of that interval, and the zone loses it."""
     away = msgspec.structs.replace(row(0, {FAULT: 100}, zone="az2"), excluded=True)
     report = build_report(
         TERMS, WEEK, [row(0, {SUCCESS: 99, FAULT: 1}), away, row(1, {SUCCESS: 9}, zone="az2")], now=NOW
@@ -399,8 +393,7 @@ def test_an_exclusion_of_one_zone_leaves_the_others_in_the_mean() -> None:
 
 
 @pytest.mark.parametrize("versions", [(1, 0), (0, 3), (2, 0, 1)])
-def test_a_sum_is_as_final_as_its_least_final_part(versions: tuple[int, ...]) -> None:
-    """One collector has not sealed its part of an interval: the report is provisional, and the interval is not sealed."""
+def test_a_report_is_provisional_while_any_collector_has_unsealed_rows(versions: tuple[int, ...]) -> None:
     parts = [sum_rows("cells", [row(0, {SUCCESS: 9}, version=version)]) for version in versions]
     for some in (parts, parts[::-1], [merge_totals(parts[:1]), merge_totals(parts[1:])]):
         assert merge_totals(some).version.tolist() == [0]
@@ -409,29 +402,29 @@ def test_a_sum_is_as_final_as_its_least_final_part(versions: tuple[int, ...]) ->
     assert (report.provisional, report.timeline[0].version) == (True, 0)
 
 
-def test_an_incident_that_was_opened_again_is_told_whole() -> None:
-    """It began with its first episode, lasted as long as all of them, and was a page if people were paged once."""
+def test_a_reopened_incident_is_reported_as_a_whole() -> None:
+    """It begins with its first episode, lasts as long as all together, and is a page if it ever paged."""
     noon = WEEK.start + 43_200.0
     first = Episode(
         opened_at=noon + 5, first_failure_at=noon, paged_at=noon + 5, closed_at=noon + 900, closed_reason="recovered"
     )
     again = incident(at=noon + 930, state="closed", closed_at=noon + 970, severity="ticket", paged_at=None)
-    told = ReportedIncident.of(replace(again, first_failure_at=noon + 930, earlier=(first,)))
-    assert (told.began_at, told.duration_seconds, told.closed_at) == (noon, 940.0, noon + 970)
-    assert (told.severity, told.paged_at) == ("page", noon + 5)
+    reported = ReportedIncident.of(replace(again, first_failure_at=noon + 930, earlier=(first,)))
+    assert (reported.began_at, reported.duration_seconds, reported.closed_at) == (noon, 940.0, noon + 970)
+    assert (reported.severity, reported.paged_at) == ("page", noon + 5)
 
 
-def test_incidents_that_nobody_was_asked_for_are_unknown() -> None:
-    """A calm week says that it had none; a report without the alarm engine does not."""
+def test_incidents_are_unknown_without_the_alarm_engine() -> None:
+    """A quiet week, by contrast, says that it had none."""
     rows = [row(0, {SUCCESS: 9})]
-    calm, unknown = (render(build_report(TERMS, WEEK, rows, (), known, now=NOW)) for known in ((), None))
-    assert "None.</p>" in calm
+    quiet, unknown = (render(build_report(TERMS, WEEK, rows, (), known, now=NOW)) for known in ((), None))
+    assert "None.</p>" in quiet
     assert "None.</p>" not in unknown
     assert "Not known here" in unknown
 
 
-def test_what_was_excluded_is_in_no_figure() -> None:
-    """It is counted apart, as the ledger keeps it."""
+def test_excluded_counts_are_in_no_figure() -> None:
+    """They are counted separately, as in the ledger."""
     excluded = msgspec.structs.replace(row(0, {SUCCESS: 5, FAULT: 5}), excluded=True)
     report = build_report(TERMS, WEEK, [excluded, row(1, {SUCCESS: 9})], now=WEEK.end)
     assert figure(report, "canary", "requests").n == 9

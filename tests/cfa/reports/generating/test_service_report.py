@@ -50,7 +50,7 @@ async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world
 
 
 @pytest.mark.slow
-async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(world: World) -> None:
+async def test_only_observed_time_is_assessed_and_the_page_says_how_much_it_was(world: World) -> None:
     """Five good hours of a week are no good week, and one bad day among five is a fifth."""
     await world.hear([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
     report = await report_of(world)
@@ -60,7 +60,7 @@ async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(wo
 
 
 @pytest.mark.slow
-async def test_a_service_stands_under_its_name_against_its_own_objective(world: World) -> None:
+async def test_a_service_is_listed_by_name_against_its_own_objective(world: World) -> None:
     """Its parts' counts are its own, the worst service is first, and none of them is called a table."""
     counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
     sold = Reading(series=counters, at=WEEK.start, counts={Outcome.SUCCESS: 90, Outcome.SERVER_FAULT: 10})
@@ -78,8 +78,8 @@ async def test_a_service_stands_under_its_name_against_its_own_objective(world: 
 
 
 @pytest.mark.slow
-async def test_a_store_beside_a_service_keeps_its_letter_to_itself(world: World) -> None:
-    """Where DynamoDB's SLA is asked for, the region has its view and credits; the service still says what customers had."""
+async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(world: World) -> None:
+    """The region has the SLA's view and credits, and the service shows what customers experienced."""
     store = Reading(series=make_series(), at=WEEK.start, counts={Outcome.SERVER_FAULT: 9})
     await world.hear([*check("shop", 0, DOWN), store])
     page = render(await report_of(world, sla="dynamodb"))
@@ -98,8 +98,8 @@ async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world
     assert await compute_report(CfaConfig(), WEEK, world.reader, (), alone.computed_at, audience=audience) == alone
 
 
-async def test_programs_find_every_figure_where_it_was(world: World, tmp_path: Path) -> None:
-    """A check's counts still stand as a table's and an endpoint's too, marked as a service's, and the SLA's view after the others."""
+async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Path) -> None:
+    """A check's counts also appear under a table and an endpoint, marked as a service's. The SLA's view comes last."""
     await world.hear(check("shop", 0, DOWN))
     write_report(await report_of(world), ("csv",), tmp_path)
     with (tmp_path / "fivenines-2025-W48-figures.csv").open(encoding="utf-8-sig") as file:

@@ -81,8 +81,8 @@ def test_throttles_and_customers_mistakes_are_requests_and_not_errors() -> None:
     assert count_for_sla(counts) == SlaCounts(10, 1)
 
 
-def test_what_has_no_status_is_neither_processed_nor_an_error() -> None:
-    """Case 6: by the letter, an interval of nothing but timeouts and DNS failures has no requests."""
+def test_requests_without_a_status_are_neither_processed_nor_errors() -> None:
+    """Case 6: under the SLA, an interval with only timeouts and DNS failures has no requests."""
     counts = {Outcome.TIMEOUT: 40, Outcome.UNREACHABLE: 60}
     assert count_for_sla(counts) == SlaCounts(0, 0)
     assert uptime({DAYS_30[0]: count_for_sla(counts)}, DAYS_30).ratio == 1
@@ -132,8 +132,7 @@ def test_the_last_week_is_the_last_whose_intervals_are_all_sealed() -> None:
     "text",
     ["", "2026-W00", "2026-W54", "2025-W53", "2026-47", "2026-13", "W47", "2026-W47 x", "２０２６-W47", "0000-W01"],
 )
-def test_an_unknown_period_says_what_would_be_right(text: str) -> None:
-    """Anything else than an existing week or month is refused with an example."""
+def test_an_unknown_period_is_rejected_with_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="2026-W47"):
         Period.parse(text)
 
@@ -154,7 +153,7 @@ def test_an_excluded_interval_leaves_both_sum_and_number() -> None:
     assert kept.ratio == 1 - Fraction(1, 8639)
 
 
-def test_the_border_belongs_to_met() -> None:
+def test_exactly_reaching_the_objective_meets_it() -> None:
     """Case 11: exactly 99.99 % earns nothing; anything less, however little, earns a credit."""
     tallies = dict.fromkeys(list(DAYS_30)[:1], SlaCounts(1000, 864))
     assert uptime(tallies, DAYS_30).ratio == OBJECTIVES["standard"]
@@ -210,8 +209,7 @@ def test_the_sum_is_exact(pairs: list[tuple[int, int]]) -> None:
     assert float(lost) == pytest.approx(fsum(e / r for r, e in pairs), rel=1e-12)
 
 
-def test_more_errors_than_requests_are_refused() -> None:
-    """A tally that cannot be is not computed with."""
+def test_more_errors_than_requests_are_rejected() -> None:
     with pytest.raises(ValueError, match="errors"):
         SlaCounts(1, 2)
 

@@ -86,7 +86,7 @@ class Site:
         return parse(text, "fivenines.yaml").cfa
 
     async def run(self, start: str, end: str, permit: float = 6.0, **report: Any) -> None:
-        """One life of the weekly task, with the state that the last one left on disk."""
+        """Run the weekly task once, with the state that the previous run left on disk."""
         now, config = utc(start), self.config(**report)
 
         async def sleep(seconds: float) -> None:
@@ -115,11 +115,11 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
 
 async def fill_ledger(folder: Path) -> None:
     """Results of five weeks, some of them on either side of the borders of week 43, sealed and written as Parquet."""
-    dice, world = random.Random(3), World(folder)
+    rng, world = random.Random(3), World(folder)
     series = make_series(operation=OperationClass.CHECK, table="shop", endpoint="shop", partition=None)
     borders = [utc(text) + step for text in ("09-25T23:00", "10-18T22:00", "10-25T23:00") for step in (-300, 0)]
     for at in sorted((*borders, *range(int(utc("09-23T09:00")), int(utc("10-25T12:00")), 2 * 86400))):
-        counts = {one: dice.randint(1, 9) for one in Outcome} | {Outcome.SUCCESS: dice.randint(4000, 9000)}
+        counts = {one: rng.randint(1, 9) for one in Outcome} | {Outcome.SUCCESS: rng.randint(4000, 9000)}
         await world.hear([Reading(series=series, at=at, counts=counts)])
     now = utc("10-26T06:00")
     await world.writer.work(lambda ledger: ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000))
@@ -240,14 +240,14 @@ async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
     take, site.mailbox.refuses_for = site.mailbox.handle_DATA, {TEAM: "550 no such user"}
 
     async def take_and_reload(server: Any, session: Any, envelope: Any) -> str:
-        life.cancel()
+        task.cancel()
         return await take(server, session, envelope)
 
     monkeypatch.setattr(site.mailbox, "handle_DATA", take_and_reload)
     async with site.collector():
-        life = asyncio.create_task(site.run("10-25T12:00", "10-27T00:00", to=[BOSS, TEAM]))
+        task = asyncio.create_task(site.run("10-25T12:00", "10-27T00:00", to=[BOSS, TEAM]))
         with pytest.raises(asyncio.CancelledError):
-            await life
+            await task
     await site.run("10-26T07:01", "10-27T00:00", to=[BOSS, TEAM])
     (mail,) = site.mailbox.mails
     assert "fivenines-2026-W43.xlsx is too large" in mail.get_body().get_content()

@@ -61,10 +61,10 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     assert [one.notes for one, _ in payments.outages] == [("The provider's gateway was down. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
     for text in (render(report), *render_mail_body(report, "")):
-        assert all(said in text for said in ("Tue 14:40", "33.3 % of requests failed, in zone az1", "rolled back"))
+        assert all(phrase in text for phrase in ("Tue 14:40", "33.3 % of requests failed, in zone az1", "rolled back"))
 
 
-def test_the_subject_admits_what_nobody_watched() -> None:
+def test_the_subject_mentions_unobserved_time() -> None:
     """One good day is no good week, and a service without any result is still listed."""
     monday = [one for one in table_rows("shop") if 0 <= one.start - WEEK.start < 86400]
     report = build_report(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
@@ -88,7 +88,7 @@ def test_a_running_week_says_that_its_figures_lack_the_latest_outage() -> None:
     assert "not counted yet" not in mail + one_line_summary(later)
 
 
-def test_an_overspent_budget_and_a_promise_of_100_percent_have_words() -> None:
+def test_an_overspent_budget_and_an_objective_of_100_percent_are_worded() -> None:
     assert [budget(left) for left in (1.0, 0.0, -0.12, -2.4)] == [
         "100 % left",
         "0 % left",
@@ -141,8 +141,8 @@ def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) ->
     (pdf,) = write_report(replace(report, incidents=noted), ["pdf"], tmp_path)
     payments, shop, *rest = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
     assert "promised 99.95 %: missed" in payments
-    assert all(said in shop for said in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
-    assert all(said in "".join((shop, *rest)) for said in ("Trends", "Time to acknowledge", "Sun", "Annex"))
+    assert all(phrase in shop for phrase in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
+    assert all(phrase in "".join((shop, *rest)) for phrase in ("Trends", "Time to acknowledge", "Sun", "Annex"))
 
 
 def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:

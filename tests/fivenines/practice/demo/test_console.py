@@ -48,7 +48,7 @@ async def test_a_browser_starts_a_drill_reads_its_page_and_acknowledges_it(tmp_p
         await demo.page("db")
         home = await demo.console("GET", "/")
         (page,) = sent_since(tmp_path / "pages.log", 0)
-        assert all(home.says(200, text) for text in ("az1 has no power", "PAGE <i>db", *page.lines[:-1]))
+        assert all(home.has_status_and_text(200, text) for text in ("az1 has no power", "PAGE <i>db", *page.lines[:-1]))
         assert "<i>db" not in home.text
         assert TOKENS["operator"] not in home.text
         assert not sent_since(tmp_path / "pages.log", page.at.timestamp() + 1)
@@ -57,14 +57,14 @@ async def test_a_browser_starts_a_drill_reads_its_page_and_acknowledges_it(tmp_p
         await demo.console("POST", f"/api/incidents/{incident['id']}/acknowledge", OWN, {})
         assert demo.acknowledged() == {"db": "demo"}
         clock.monotonic = lambda: 45
-        assert (await demo.console("POST", ZONE, OWN)).says(409, "until it has resolved")
+        assert (await demo.console("POST", ZONE, OWN)).has_status_and_text(409, "until it has resolved")
 
 
 async def test_one_drill_runs_at_a_time(tmp_path):
     async with demo_in(tmp_path) as (demo, control, clock):
         control.faults.side_effect = [NotRunning("no stack"), [{"id": "f1"}], [], []]
-        assert (await demo.console("POST", ZONE, OWN)).says(503, "no stack")
-        assert (await demo.console("POST", ZONE, OWN)).says(409, "another fault")
+        assert (await demo.console("POST", ZONE, OWN)).has_status_and_text(503, "no stack")
+        assert (await demo.console("POST", ZONE, OWN)).has_status_and_text(409, "another fault")
         replies = await asyncio.gather(*(demo.console("POST", ZONE, OWN) for _ in range(2)))
         assert sorted(reply.status for reply in replies) == [200, 409]
         assert (await demo.console("POST", SHOP, OWN)).status == 409
@@ -136,7 +136,7 @@ async def test_outside_the_demo_there_is_no_button_route_or_guest(tmp_path):
         assert (await company.console("POST", ZONE, OWN | TOKEN)).status == 404
         assert (await company.console("POST", "/api/notices", OWN, {"text": "x"})).status == 401
         home = await company.console("GET", "/")
-        assert home.says(200, f"fivenines {VERSION}")
+        assert home.has_status_and_text(200, f"fivenines {VERSION}")
         assert "demo/" not in home.text
         assert f"fivenines {VERSION}" not in (await company.console("GET", "/status")).text
 
@@ -147,5 +147,5 @@ async def test_a_repeated_outage_is_explained_and_does_not_lock_the_buttons(tmp_
         for _ in range(2):
             await demo.run(15, "db")
             await demo.run(40)
-        assert (await demo.console("GET", "/")).says(200, "counts as flapping")
+        assert (await demo.console("GET", "/")).has_status_and_text(200, "counts as flapping")
         assert (await demo.console("POST", ZONE, OWN)).status == 200

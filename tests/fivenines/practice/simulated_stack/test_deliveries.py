@@ -14,7 +14,7 @@ from cfa.state.database import StateStore
 from fivenines.practice.simulated_store.clock_patching import patched_clocks
 from fivenines.practice.simulated_store.loop import STARTS_AT
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
-from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
+from tests.cfa.shell_world import EPOCH, ScriptedEvaluator, entry
 
 PLACES = (
     {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 60, "fallback_after_attempts": 99},
@@ -69,7 +69,7 @@ async def night(folder: Path) -> dict[str, int]:
     )
     ports = Ports(
         troubles=lambda *_: {},
-        evaluator_class=ScriptedJudgement,
+        evaluator_class=ScriptedEvaluator,
         collectors=collectors,
         destinations=lambda _: [Place(name, told) for name in ("log", "oncall", "chat", "boss")],
         clock=time.time,
