@@ -9,11 +9,13 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from cfa.detectors.counters.policy import TICK_SECONDS
 from tests.collector.bulk.frames import counts, names
 from tests.ports import free_port
 
@@ -83,42 +85,84 @@ class Sender:
         self.good, self.bad = self.good + (0 if ill else 2 * RATE), self.bad + (2 * RATE if ill else 0)
 
 
+class Engine:
+    """An alarm engine that is killed and started again, a few seconds after each time that it has begun to respond."""
+
+    def __init__(self, folder: Path, collector_url: str) -> None:
+        self.port, self.deaths = free_port(), 0
+        self.events: set[str] = set()
+        self._arguments = (folder, self.port, collector_url)
+        self._random = random.Random(1)
+        self._dies_at: float | None = None
+        self.process = start("cfa", *self._arguments)
+
+    def poll(self) -> None:
+        """Note what it has sent so far, and kill it if its time has come."""
+        try:
+            status, body = ask(self.port, "GET", "/v1/pages")
+        except (OSError, http.client.HTTPException):
+            return
+        if status != 200:
+            return
+        self.events |= {page["event"] for page in json.loads(body)["pages"]}
+        if self._dies_at is None:
+            self._dies_at = time.monotonic() + self._random.uniform(2, 12)
+        elif time.monotonic() >= self._dies_at:
+            self.process.send_signal(signal.SIGKILL)
+            self.process.wait()
+            self.process = start("cfa", *self._arguments)
+            self.deaths += 1
+            self._dies_at = None
+
+
+def send_until(condition: Callable[[], bool], sender: Sender, engine: Engine, *, ill: bool) -> None:
+    """Send a batch each second until the condition holds, and then until the engine has been killed once more."""
+    deadline = time.monotonic() + 300
+
+    def send_one() -> None:
+        assert time.monotonic() < deadline, f"only {engine.events} after {engine.deaths} kills"
+        sender.send(ill=ill)
+        engine.poll()
+        time.sleep(1)
+
+    while not condition():
+        send_one()
+    deaths = engine.deaths
+    while engine.deaths == deaths:
+        send_one()
+
+
 @pytest.mark.proof(part="kills", ci=True)
-def test_kill_9_of_the_judgement_forgets_nothing(tmp_path: Path) -> None:
-    """A table fails for forty seconds; the judgement is killed every few seconds from before the failure to after its end."""
-    feed_port, port, dice = free_port(), free_port(), random.Random(1)
+def test_kill_9_of_the_engine_forgets_nothing(tmp_path: Path) -> None:
+    """The engine is killed every few seconds, from before a table fails until after its incident is resolved."""
+    feed_port = free_port()
     collector = start("collector", tmp_path / "collector", feed_port)
-    url = f"http://127.0.0.1:{feed_port}"
-    cfa, deaths = start("cfa", tmp_path / "cfa", port, url), 0
+    engine = Engine(tmp_path / "cfa", f"http://127.0.0.1:{feed_port}")
     try:
-        sender, began, dies_at = Sender(feed_port), time.monotonic(), 25.0
-        while (passed := time.monotonic() - began) < 170:
-            sender.send(ill=40 <= passed < 80)
-            if passed >= dies_at and passed < 150:
-                cfa.send_signal(signal.SIGKILL)
-                cfa.wait()
-                cfa, deaths = start("cfa", tmp_path / "cfa", port, url), deaths + 1
-                dies_at = passed + dice.uniform(5, 16)
-            time.sleep(max(0.0, began + passed + 1 - time.monotonic()))
-        assert deaths >= 8
-        time.sleep(12)
-        sender.send(ill=False)  # so that there is a tick after all the others
-        time.sleep(3)
-        told = asked(port, "/v1/pages")["pages"]
-        assert sorted((p["event"], p["n"]) for p in told if p["destination"] == "log") == [
-            ("resolve", 1),
-            ("trigger", 1),
-        ]
-        incidents = asked(port, "/v1/incidents")["incidents"]
+        sender = Sender(feed_port)
+        send_until(lambda: sender.sequence > TICK_SECONDS, sender, engine, ill=False)
+        send_until(lambda: "trigger" in engine.events, sender, engine, ill=True)
+        send_until(lambda: "resolve" in engine.events, sender, engine, ill=False)
+        sent = (sender.good, sender.bad)
+        # A batch is counted once a batch of a later tick has arrived.
+        time.sleep(TICK_SECONDS + 1)
+        sender.send(ill=False)
+
+        def counted() -> tuple[int, int]:
+            sides = asked(engine.port, f"/v1/tables/orders-{ILL}")["views"][0]["sides"]
+            hour = [sides[side]["1h"] for side in ("read", "write")]
+            return sum(one["good"] for one in hour), sum(one["bad"] for one in hour)
+
+        deadline = time.monotonic() + 30
+        while counted() != sent and time.monotonic() < deadline:
+            time.sleep(0.2)
+        assert counted() == sent
+        pages = asked(engine.port, "/v1/pages")["pages"]
+        logged = sorted((page["event"], page["n"]) for page in pages if page["destination"] == "log")
+        assert logged == [("resolve", 1), ("trigger", 1)]
+        incidents = asked(engine.port, "/v1/incidents")["incidents"]
         assert [(one["scope"], one["state"]) for one in incidents] == [({"table": f"orders-{ILL}"}, "closed")]
-        view = asked(port, f"/v1/tables/orders-{ILL}")["views"][0]["sides"]
-        hour = [view[side]["1h"] for side in ("read", "write")]
-        # the last batch waits for its tick
-        assert (sum(one["good"] for one in hour), sum(one["bad"] for one in hour)) == (
-            sender.good - 2 * RATE,
-            sender.bad,
-        )
     finally:
-        for process in (cfa, collector):
+        for process in (engine.process, collector):
             process.kill()
             process.wait()

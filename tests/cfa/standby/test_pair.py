@@ -191,6 +191,17 @@ class Pair:
         assert isinstance(found, str)
         return found
 
+    async def wait_for_copy(self, active: str) -> None:
+        """Wait until the standby has copied what the active one has done. That has a second to record a delivery."""
+        recorded_at = time.monotonic() + 1.0
+
+        async def has_copied() -> bool:
+            asked_at = time.monotonic()
+            lag = (await self.view("b" if active == "a" else "a")).get("lag_seconds")
+            return lag is not None and asked_at - lag > recorded_at
+
+        await eventually(has_copied, 40)
+
 
 @contextlib.asynccontextmanager
 async def pair(folder: Path) -> AsyncIterator[tuple[Pair, FakeCollector, Receiver]]:
@@ -228,7 +239,7 @@ async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
             if order == "fresh_second":
                 await two.start("b")
                 await two.settled()
-        await asyncio.sleep(1.2)  # the follower hears of it within a moment; it is asked for each second at the latest
+        await two.wait_for_copy(first)
         await two.kill(first)
         began = time.monotonic()
         receiver.status = 200
@@ -246,6 +257,25 @@ async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
         await asyncio.sleep(1.0)
     assert heard(receiver) == ["i-one/trigger/1", "i-one/resolve/1", "i-two/trigger/1", "i-two/resolve/1"]
     assert taken_over < 10
+
+
+@pytest.mark.proof(part="kills", ci=True)
+async def test_a_page_that_the_standby_has_not_copied_is_repeated_under_its_id_and_resolved(tmp_path: Path) -> None:
+    """The standby is frozen while the active one pages and dies, so it always loses the race for the copy."""
+    async with pair(tmp_path) as (two, collector, receiver):
+        await two.start("a")
+        await two.start("b")
+        first = await two.settled()
+        standby = two.children["b" if first == "a" else "a"]
+        standby.send_signal(signal.SIGSTOP)
+        collector.append(entry(1), entry(2, "trigger", "one"))
+        await eventually(lambda: receiver.got, 30)
+        await two.kill(first)
+        standby.send_signal(signal.SIGCONT)
+        await two.settled()
+        collector.append(entry(3, "resolve", "one"))
+        await eventually(lambda: "i-one/resolve/1" in heard(receiver), 30)
+    assert heard(receiver) == ["i-one/trigger/1", "i-one/trigger/1", "i-one/resolve/1"]
 
 
 @pytest.mark.proof(part="kills", ci=True)
@@ -300,7 +330,7 @@ async def test_one_that_was_frozen_does_not_speak_when_it_wakes(tmp_path: Path) 
         receiver.status = 503
         collector.append(entry(2, "trigger", "one"))  # it waits in both files
         await eventually(lambda: receiver.attempts >= 1)
-        await asyncio.sleep(1.2)
+        await two.wait_for_copy(first)
         os.kill(two.children[first].pid, signal.SIGSTOP)
         other = {"a": "b", "b": "a"}[first]
 
@@ -331,14 +361,14 @@ async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -
                 left.append(entry(1), entry(2, "trigger", "one"))
                 right.append(entry(1), entry(2, "trigger", "two"))
                 await eventually(lambda: len(receiver.got) == 2, 15)
-                await asyncio.sleep(1.2)
+                await two.wait_for_copy(first)
                 await two.kill(first)
                 assert await two.settled() != first
                 await two.start(first)
                 await two.settled()
                 right.append(entry(3, "resolve", "two"))
                 await eventually(lambda: len(receiver.got) == 3, 15)
-                await asyncio.sleep(1.2)
+                await two.wait_for_copy(await two.settled())
             except BaseException:
                 for name in list(two.children):
                     await two.kill(name)

@@ -12,15 +12,6 @@ from tests.collector.receivers import real
 @pytest.mark.peer("prometheus", "victoria-metrics")
 @pytest.mark.parametrize("kind", ["prometheus", "victoria-metrics"])
 async def test_a_receiver_that_was_killed_holds_every_sample_afterwards(kind: str, tmp_path: Path) -> None:
-    """Seconds of outage here; the proof has the full minute."""
+    """The outage is long enough for the wait between retries to reach its limit of one second, several times."""
     async with real(kind, tmp_path / "receiver") as receiver:
-        assert await outage(receiver, tmp_path, before=2, away=3, after=2) > 30
-
-
-@pytest.mark.proof(part="kills")
-@pytest.mark.peer("prometheus", "victoria-metrics")
-@pytest.mark.parametrize("kind", ["prometheus", "victoria-metrics"])
-async def test_a_minute_without_a_receiver_costs_no_sample(kind: str, tmp_path: Path) -> None:
-    """Killed for a minute: after recovery it holds every sample."""
-    async with real(kind, tmp_path / "receiver") as receiver:
-        assert await outage(receiver, tmp_path, before=5, away=60, after=5) > 300
+        assert await outage(receiver, tmp_path, before=2, away=10, after=2) > 60
