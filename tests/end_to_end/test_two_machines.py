@@ -28,7 +28,7 @@ def start_pair(folder: Path, pair: list[Machine]) -> tuple[Machine, Machine]:
     def leading() -> list[Machine]:
         return [one for one in pair if "judging on" in one.read("fivenines-cfa.log")]
 
-    until(leading)
+    until(leading, seconds=240)  # eight processes start, and then the collectors grant no lease for 15 seconds
     (active,) = leading()
     (standby,) = set(pair) - {active}
     until(lambda: "shop" in active.run(f"{INSTALL}{STATUS.strip()} || true"))
