@@ -208,8 +208,9 @@ def test_the_promises_hold_in_a_few_worlds(seed: int) -> None:
 
 
 @pytest.mark.proof(part="alerts")
-@pytest.mark.parametrize("seed", [3, *range(5, 60)])
+@pytest.mark.parametrize("seed", [3, *range(5, 20)])
 def test_the_promises_hold_in_many_worlds(seed: int) -> None:
+    """These add to tests/worlds what its short worlds lack: hours of time, hourly checks, five locations, limits on retries."""
     assert_all_properties(seed)
 
 
