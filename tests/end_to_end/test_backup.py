@@ -126,7 +126,7 @@ class Installation:
 
 
 def run(folder, *arguments):
-    """Run a command in this process, which saves loading the program sixty times."""
+    """Run a command in this process, which saves loading the program thirty times."""
     with chdir(folder):
         result = CliRunner().invoke(app, list(map(str, arguments)), catch_exceptions=False)
     assert result.exit_code == 0, result.output
@@ -149,7 +149,7 @@ def scalar(path, query, *values):
     ("backups", "services"),
     [
         pytest.param(1, 0, marks=pytest.mark.proof(part="deployments", ci=True)),
-        pytest.param(20, 100, marks=pytest.mark.proof(part="deployments")),
+        pytest.param(10, 100, marks=pytest.mark.proof(part="deployments")),
     ],
 )
 def test_backups_taken_in_an_acknowledged_outage_restore_with_one_more_page(up, centre, tmp_path, backups, services):

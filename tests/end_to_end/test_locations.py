@@ -209,12 +209,11 @@ def cut_a_path(deployment: Deployment) -> None:
 
 
 def add_a_check(deployment: Deployment) -> None:
-    """The time is printed, not asserted: a busy machine can stretch it without limit."""
+    """A reload reaches every location within seconds. The command's own start, which a busy machine stretches, is not counted."""
     (deployment.centre.folder / "fivenines.yaml").write_text(CONFIG + NEW_SERVICE)
-    with timed("from typing the reload until every location has run the new check"):
-        deployment.centre.start("reload", RELOAD)
-        until(lambda: len(deployment.served("/blog")) == len(LOCATIONS))
+    deployment.centre.start("reload", RELOAD)
     until(lambda: not deployment.centre.is_running("reload"))
+    until(lambda: len(deployment.served("/blog")) == len(LOCATIONS), seconds=15)
     (deployment.centre.folder / "reload.pid").unlink()
     print(deployment.centre.read("reload.log"))
     assert "services.blog" in deployment.centre.read("reload.log")
@@ -309,11 +308,14 @@ def test_a_cut_uplink_and_a_cut_path_are_tickets(deployment: Deployment) -> None
 
 @pytest.mark.proof(part="deployments")
 @pytest.mark.parametrize("how", ["stopped", "cut_off"])
-def test_five_minutes_without_the_centre_lose_no_result(deployment: Deployment, how: str) -> None:
-    """A centre that is cut off also fails its own probes, which ends as a false alarm."""
+def test_a_long_absence_of_the_centre_loses_no_result(deployment: Deployment, how: str) -> None:
+    """It outlasts every timeout between canary and centre, and the minute after which a location counts as silent.
+
+    A centre that is cut off also fails its own probes, which ends as a false alarm.
+    """
     add_a_check(deployment)
     absence = deployment.centre_stopped() if how == "stopped" else dropped(deployment.centre)
-    fail_while_the_centre_is_away(deployment, absence, 300)
+    fail_while_the_centre_is_away(deployment, absence, 90)
     until(lambda: len(deployment.false_alarms()) == (how == "cut_off"))
     print(f"pages that were delivered before they could be withdrawn: {len(deployment.pages(false_too=True))}")
     stop_the_service(deployment)

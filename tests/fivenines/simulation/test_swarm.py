@@ -1,12 +1,9 @@
-"""The swarm: a share of it in every test run, the bugs planted on purpose, and the command that replays a seed.
+"""The swarm: its first sixty seeds, the bugs planted on purpose, and the command that replays a seed.
 
 ``make simulate SEEDS=1000`` runs more of it.
 """
 
 import json
-import os
-import subprocess
-import sys
 
 import pytest
 
@@ -17,15 +14,21 @@ from fivenines.simulation.store.results import RunTotals, format_failure
 from fivenines.simulation.store.run import RUN_SECONDS, draw_options, run
 from fivenines.simulation.store.swarm import run_seeds
 
-SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "6")))
+SEEDS, SEEDS_IN_CI, SEEDS_PER_TEST = 60, 10, 5
 FOUND_WITHIN_SEEDS = 200
 
 
-@pytest.mark.proof(part="store")
-def test_no_seed_breaks_a_promise():
+@pytest.mark.parametrize(
+    "first",
+    [
+        pytest.param(first, marks=pytest.mark.proof(part="store", ci=first <= SEEDS_IN_CI))
+        for first in range(1, SEEDS + 1, SEEDS_PER_TEST)
+    ],
+)
+def test_no_seed_breaks_a_promise(first):
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
     tally = RunTotals()
-    for report in run_seeds(SEEDS, processes=1, repeats=False):
+    for report in run_seeds(range(first, first + SEEDS_PER_TEST), processes=1, repeats=False):
         tally.add(report)
         assert not tally.failures, format_failure(report.seed, report.broken)
         assert report.seconds >= 60.0
@@ -104,21 +107,23 @@ def test_a_seed_is_the_same_history_every_time():
     assert (tally.worlds, tally.runs) == (3, 6)
 
 
-@pytest.mark.proof(part="store")
-def test_a_seed_is_the_same_history_in_every_process():
+@pytest.mark.parametrize(
+    "first",
+    [
+        pytest.param(1, marks=pytest.mark.proof(part="store", ci=True)),
+        # Seeds 19 and 39 have an eventual and a strong global table.
+        pytest.param(18, marks=pytest.mark.proof(part="store")),
+        pytest.param(38, marks=pytest.mark.proof(part="store")),
+    ],
+)
+def test_a_seed_is_the_same_history_in_every_process(first, monkeypatch):
     """One seed is one bug report: the trace is the same whatever salt the process hashes its texts with."""
-    digests = set()
-    for salt in ("1", "2"):
-        program = "from fivenines.simulation.store.run import run; print(run(3).digest)"
-        done = subprocess.run(
-            [sys.executable, "-c", program],
-            env={**os.environ, "PYTHONHASHSEED": salt},
-            capture_output=True,
-            text=True,
-            check=True,
-        )
-        digests.add(done.stdout)
-    assert len(digests) == 1
+    monkeypatch.setenv("PYTHONHASHSEED", "random")
+    tally = RunTotals()
+    for report in run_seeds(range(first, first + 2), processes=2):
+        tally.add(report)
+    assert not tally.failures
+    assert (tally.worlds, tally.runs) == (2, 4)
 
 
 def test_the_command_finds_and_replays(capsys):
