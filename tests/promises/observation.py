@@ -13,15 +13,26 @@ from prometheus_client.parser import text_string_to_metric_families
 from collector.bulk.sender import CounterSender
 from collector.observation import OperationClass, Vantage
 from collector.series import Series
-from tests.promises.outage_stack import BACKUP, ping
-from tests.promises.services_stack import ServicesStack
-from tests.promises.small_stack import SERVERS, SmallStack
+from tests.promises.outage_stack import ping
+from tests.promises.services_stack import BACKUP, ServicesStack
+from tests.promises.store_stack import SERVERS, StoreStack
 from tests.promises.support import TIMEOUT_SECONDS
 
 Section = dict[str, list[str]]
 """A section of a record: the entries of each source, such as the fields of each route."""
 
-MAPS = {"reasons", "fates", "told", "groups", "nodes", "routers", "gauges", "calls", "versions", "rows_by_version"}
+FIELDS_KEYED_BY_DATA = {
+    "reasons",
+    "fates",
+    "told",
+    "groups",
+    "nodes",
+    "routers",
+    "gauges",
+    "calls",
+    "versions",
+    "rows_by_version",
+}
 """Objects whose keys are data and not field names. Paths have `*` in place of those keys."""
 STABLE_LABELS = {"alertname", "severity", "category", "service", "region", "test"}
 """Alert labels whose values are recorded too, because users route on them."""
@@ -33,7 +44,7 @@ def field_paths(value: Any, path: str = "") -> Iterator[str]:
         for item in value:
             yield from field_paths(item, f"{path}[]")
     elif isinstance(value, dict):
-        is_map = path.rpartition(".")[2] in MAPS
+        is_map = path.rpartition(".")[2] in FIELDS_KEYED_BY_DATA
         for key, item in value.items():
             child = f"{path}.{'*' if is_map else key}".removeprefix(".")
             yield child
@@ -73,12 +84,12 @@ class Observations:
             await asyncio.sleep(0.5 if pending else 0)
 
 
-async def _metrics(stack: SmallStack | ServicesStack, server: str) -> set[str]:
+async def _metrics(stack: StoreStack | ServicesStack, server: str) -> set[str]:
     _, text = await stack.request(server, "GET", "/metrics")
     return set(re.findall(r"^# TYPE (\S+) ", text, re.MULTILINE))
 
 
-async def _metric_labels(stack: SmallStack | ServicesStack, server: str) -> set[str]:
+async def _metric_labels(stack: StoreStack | ServicesStack, server: str) -> set[str]:
     status, text = await stack.request(server, "GET", "/metrics")
     samples = (
         sample for family in text_string_to_metric_families(text if status == 200 else "") for sample in family.samples
@@ -92,13 +103,13 @@ async def _metric_labels(stack: SmallStack | ServicesStack, server: str) -> set[
     }
 
 
-async def _response_fields(stack: SmallStack | ServicesStack, source: str, **placeholders: object) -> set[str]:
+async def _response_fields(stack: StoreStack | ServicesStack, source: str, **placeholders: object) -> set[str]:
     server, method, path = source.split()
     _, text = await stack.request(server, method, path.format(**placeholders))
     return set(field_paths(json.loads(text))) if text.startswith(("{", "[")) else set()
 
 
-async def has_route(stack: SmallStack, server: str, route: str) -> bool:
+async def has_route(stack: StoreStack, server: str, route: str) -> bool:
     """Return whether the server knows the path and the method. It may still reject the empty request."""
     method, path = route.split()
     status, _ = await stack.request(server, method, path)
@@ -116,7 +127,7 @@ STORE_REQUESTS = (
 )  # fmt: skip
 
 
-async def _send_counters(stack: SmallStack) -> None:
+async def _send_counters(stack: StoreStack) -> None:
     """Send counters in columns, so that the lists of tables and senders are not empty."""
     token = (stack.secrets / "collector_token").read_text(encoding="utf-8").strip()
     series = Series(vantage=Vantage.CUSTOMER, host="shop", zone="az1", operation=OperationClass.WRITE, table="orders")
@@ -125,7 +136,7 @@ async def _send_counters(stack: SmallStack) -> None:
         await sender.flush()
 
 
-async def observe_store(stack: SmallStack, observations: Observations, routes: Section) -> None:
+async def observe_store(stack: StoreStack, observations: Observations, routes: Section) -> None:
     """Observe the stack with the bundled store. `routes` are the routes to try on each server."""
 
     async def known_routes(server: str) -> set[str]:
@@ -270,6 +281,52 @@ async def observe_job_page(stack: ServicesStack, observations: Observations) -> 
         return _alert_entries(stack.site.received[destination][sent[destination] :])
 
     await observations.sample("outage alerts", ["webhook", "pagerduty"], entries)
+
+
+TEAMS_REQUESTS = (
+    *(f"cfa GET {path}" for path in (
+        "/v1/users", "/v1/session", "/v1/notices", "/v1/maintenance", "/v1/services?team=platform", "/v1/services/billing",
+        "/v1/incidents/{shop}", "/v1/incidents/{billing}", "/v1/incidents/{orders}", "/v1/tables/orders",
+        "/v1/status-page?service=billing&service=music",
+    )),
+    "collector GET /v1/exclusions",
+)  # fmt: skip
+TEAMS_COMMANDS = ("users", "notice list", "test blog", "tables orders", "trends blog")
+
+
+async def observe_teams(stack: ServicesStack, observations: Observations, facts: dict[str, Any]) -> None:
+    """Observe what only the teams' state folder has: users, notices and incidents of counters. This changes the state."""
+    placeholders = facts["ids"]
+
+    async def run(command: str, **values: str) -> Any:
+        output = await stack.run(command.format(**values))
+        observations.add("teams command fields", command, field_paths(output))
+        return output
+
+    async def command_fields(command: str) -> set[str]:
+        return set(field_paths(await run(command)))
+
+    async def post(path: str, body: dict[str, Any]) -> Any:
+        status, text = await stack.request("cfa", "POST", path, body)
+        assert status < 300, f"POST {path}: {status} {text}"
+        observations.add("teams response fields", f"cfa POST {path}", field_paths(json.loads(text)))
+        return json.loads(text)
+
+    await run("users add dave")
+    user = await post("/v1/users", {"name": "dave", "role": "viewer"})
+    await post("/v1/sign-in", {"link": user["url"].rpartition("/")[2], "confirm": True})
+    await post("/v1/acknowledge", {"link": facts["acknowledgement link of billing"].rpartition("/")[2]})
+    notices = [await run("notice add hello --by ann"), await post("/v1/notices", {"by": "ann", "text": "hello"})]
+    for notice in notices:
+        await run("notice end {id} --by ann", id=notice["id"])
+    await asyncio.gather(
+        observations.sample(
+            "teams response fields", TEAMS_REQUESTS, lambda source: _response_fields(stack, source, **placeholders)
+        ),
+        observations.sample("teams command fields", TEAMS_COMMANDS, command_fields),
+        observations.sample("teams metrics", ["cfa"], lambda server: _metrics(stack, server)),
+        observations.sample("teams metric labels", ["cfa"], lambda server: _metric_labels(stack, server)),
+    )
 
 
 def _alert_entries(bodies: list[Any]) -> set[str]:

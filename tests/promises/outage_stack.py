@@ -5,13 +5,12 @@ canary and the backup have saved theirs.
 """
 
 import contextlib
-import fcntl
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 from tests.promises.services_stack import ServicesStack, Site, running, running_stack, unpack
-from tests.promises.support import serving
+from tests.promises.support import reserved_ports, serving
 
 PORTS = {"collector": 17401, "cfa": 17402, "console": 17403, "canary": 17404}
 GATEWAY, RECEIVERS = 17405, 17406
@@ -20,16 +19,6 @@ SERVICE_PORTS = {"shop": 17407, "blog": 17407, "music": 17408, "books": 17409, "
 JOB_TOKENS = {"nightly": "token-of-the-nightly-job", "weekly": "token-of-the-weekly-job"}
 DOWN = ("shop", "blog", "music")
 """The services that were failing when the release stopped."""
-BACKUP = "backup.tar"
-"""Without gzip, so that the fixture's compression finds what it shares with the state folder."""
-
-
-@contextlib.contextmanager
-def _reserved_ports() -> Iterator[None]:
-    """Wait until no parallel test process uses the ports, and keep them out meanwhile."""
-    with Path(__file__).open("rb") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield
 
 
 @contextlib.asynccontextmanager
@@ -37,7 +26,7 @@ async def outage_stack(centre: Path, at: float, failing: set[str]) -> AsyncItera
     """Serve the services and the destinations, and run `fivenines up` in the centre's folder."""
     site = Site(failing, received={"webhook": [], "team": [], "pagerduty": []})
     async with contextlib.AsyncExitStack() as exits:
-        exits.enter_context(_reserved_ports())
+        exits.enter_context(reserved_ports(__file__))
         for port in {RECEIVERS, *SERVICE_PORTS.values()}:
             await exits.enter_async_context(serving(site.handle, port))
         yield await exits.enter_async_context(running_stack(centre, at, site, PORTS))

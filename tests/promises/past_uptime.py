@@ -11,6 +11,9 @@ DOWNTIME = {
     "5dc1857-services": {"books": 0, "music": 11, "shop": 58},
     "7a433890-services": {"books": 0, "music": 4, "shop": 61},
     "7a433890-outage": {"blog": 59, "books": 16, "music": 43, "shop": 59, "wiki": 0},
+    "85ce5e7f-services": {"books": 0, "music": 4, "shop": 56},
+    "85ce5e7f-outage": {"blog": 71, "books": 17, "music": 52, "shop": 71, "wiki": 0},
+    "85ce5e7f-teams": {"billing": 93, "blog": 9, "books": 22, "forum": 0, "music": 0, "shop": 62, "wiki": 42},
 }
 """Each service's seconds of downtime until the release stopped."""
 SPREAD = {("bb358b5-state", "shop"): (50, 250), ("5dc1857-services", "shop"): (51, 58)}
@@ -18,10 +21,18 @@ SPREAD = {("bb358b5-state", "shop"): (50, 250), ("5dc1857-services", "shop"): (5
 
 The folder of bb358b5 does not say how often a check ran, so that interval may count from its start.
 """
+RELEASES_WITHOUT_OUTAGE_RECORDS = ("bb358b5", "5dc1857", "7a433890")
+"""Their uptime is estimated from the ledger."""
+
+
+def is_estimated(release: str) -> bool:
+    """Return whether the uptime of the time in which this release ran is an estimate."""
+    return release in RELEASES_WITHOUT_OUTAGE_RECORDS
 
 
 def assert_past_uptime(folder: Path, fixture: str, stopped_at: float) -> dict[str, float]:
-    """Assert that every probed service has an estimated uptime, with the downtime of its outages; return that."""
+    """Assert that every probed service has an uptime, with the downtime of its outages; return that."""
+    release = fixture.partition("-")[0]
     data = analysis.from_files(next(folder.rglob("cfa.sqlite")).parents[1])
     uptime, rows = data.uptime(end=stopped_at), data.downtime(end=stopped_at)
     assert set(uptime["service"]) == DOWNTIME[fixture].keys()
@@ -29,7 +40,7 @@ def assert_past_uptime(folder: Path, fixture: str, stopped_at: float) -> dict[st
         seconds = DOWNTIME[fixture][row.service]
         low, high = SPREAD.get((fixture, row.service), (seconds, seconds))
         assert low - 2 <= row.downtime_seconds <= high + 2, row
-        assert (row.uptime == 1, row.uptime_estimated) == (not seconds, True), row
+        assert (row.uptime == 1, row.uptime_estimated) == (not seconds, is_estimated(release)), row
         own = rows[rows["service"] == row.service]
         assert own["downtime_seconds"].sum() == pytest.approx(row.downtime_seconds, abs=0.01)
     return dict(zip(uptime["service"], uptime["downtime_seconds"], strict=True))

@@ -21,10 +21,12 @@ import aiohttp
 from aiohttp import web
 
 from tests.ports import free_port
-from tests.promises.support import FIXTURES, TIMEOUT_SECONDS, environment_at, poll, serving
+from tests.promises.support import FIXTURES, TIMEOUT_SECONDS, environment_at, poll, reserved_ports, serving
 
 COMMAND = (sys.executable, "-m", "tests.promises.shifted_cli")
 TOKENS = {"collector": "collector_token", "cfa": "operator_token", "canary": "admin_token"}
+BACKUP = "backup.tar"
+"""Without gzip, so that the fixture's compression finds what it shares with the state folder."""
 
 
 @dataclass
@@ -68,10 +70,11 @@ class ServicesStack:
         """Return the time on the stack's clock, which is behind this by the process's start-up time."""
         return self.started_at + time.monotonic() - self.started
 
-    async def request(self, server: str, method: str, path: str, body: Any = None) -> tuple[int, str]:
+    async def request(self, server: str, method: str, path: str, body: Any = None, cookie: str = "") -> tuple[int, str]:
         """Return the status and text of a response. The status is 0 if the server does not listen yet."""
         assert self.up.returncode is None, (self.folder / "up.log").read_text(encoding="utf-8")
-        url, headers = f"http://127.0.0.1:{self.ports[server]}{path}", {}
+        url = f"http://127.0.0.1:{self.ports[server]}{path}"
+        headers = {"Cookie": cookie} if cookie else {}
         with contextlib.suppress(aiohttp.ClientConnectionError, FileNotFoundError):
             if server in TOKENS:
                 token = (self.folder / "state/secrets" / TOKENS[server]).read_text(encoding="utf-8")
@@ -113,11 +116,11 @@ class ServicesStack:
 
         await self.wait_for(f"probes of {service}", probed)
 
-    async def wait_for_webhook(self, status: str, **labels: str) -> str:
+    async def wait_for_webhook(self, status: str, *, receiver: str = "webhook", **labels: str) -> str:
         """Wait for a webhook with this status and these labels, and return its incident's id."""
 
         async def incident() -> str | None:
-            for body in self.site.received["webhook"]:
+            for body in self.site.received[receiver]:
                 if body["status"] == status and labels.items() <= body["commonLabels"].items():
                     return str(body["incident"]["id"])
             return None
@@ -184,11 +187,17 @@ async def running_stack(folder: Path, at: float, site: Site, ports: dict[str, in
 
 
 @contextlib.asynccontextmanager
-async def services_stack(folder: Path, at: float, failing: set[str]) -> AsyncIterator[ServicesStack]:
-    """Run `fivenines up` in the folder with its clock set to `at`, on free ports."""
+async def services_stack(
+    folder: Path, at: float, failing: set[str], site_port: int | None
+) -> AsyncIterator[ServicesStack]:
+    """Run `fivenines up` in the folder with its clock set to `at`, on free ports apart from `site_port`."""
     site = Site(failing)
     ports = {name: free_port() for name in ("collector", "cfa", "console", "canary")}
-    async with serving(site.handle) as url, serving(site.handle) as music_url:
+    async with contextlib.AsyncExitStack() as exits:
+        if site_port is not None:
+            exits.enter_context(reserved_ports(__file__))
+        url = await exits.enter_async_context(serving(site.handle, site_port or 0))
+        music_url = await exits.enter_async_context(serving(site.handle))
         (folder / "fivenines.yaml").write_text(json.dumps(_configuration(url, music_url, ports)), encoding="utf-8")
         async with running_stack(folder, at, site, ports) as stack:
             yield stack
@@ -201,14 +210,22 @@ def unpack(folder: Path, fixture: str) -> dict[str, Any]:
     return dict(json.loads((FIXTURES / f"{fixture}.json").read_text(encoding="utf-8")))
 
 
+async def restore_backup(folder: Path, at: float) -> None:
+    """Create the folder, and run `fivenines restore` in it on the backup that a fixture has left beside it."""
+    await asyncio.to_thread(folder.mkdir)
+    async with running(folder, at, "restore", f"../{BACKUP}") as restore:
+        assert await restore.wait() == 0, (folder / "restore.log").read_text(encoding="utf-8")
+
+
 @contextlib.asynccontextmanager
-async def reopen_state(folder: Path, release: str) -> AsyncIterator[tuple[ServicesStack, dict[str, Any]]]:
+async def reopen_services(folder: Path, release: str) -> AsyncIterator[tuple[ServicesStack, dict[str, Any]]]:
     """Run `fivenines up` on a release's state folder, just after that release stopped and while `shop` still fails.
 
     Yields the stack and the facts that the release reported.
     """
     facts = unpack(folder, f"{release}-services")
-    async with services_stack(folder, facts["stopped_at"] + 30, failing={"shop"}) as stack:
+    site_port = facts.get("site_port")  # older releases knew a destination only by its name
+    async with services_stack(folder, facts["stopped_at"] + 30, {"shop"}, site_port) as stack:
         await stack.wait_for_probes("shop", stack.started_at)
         yield stack, facts
 

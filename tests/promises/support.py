@@ -2,10 +2,11 @@
 
 import asyncio
 import contextlib
+import fcntl
 import json
 import os
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -31,13 +32,18 @@ def environment_at(at: float) -> dict[str, str]:
     return os.environ | {"PROMISED_TIME": str(at), "PYTHONPATH": str(HERE.parents[1])}
 
 
-def restrict(value: Any, recorded: Any) -> Any:
+def only_recorded_fields(value: Any, recorded: Any) -> Any:
     """Drop the fields that the recorded value lacks, because a later release may add some."""
     if isinstance(value, dict) and isinstance(recorded, dict):
-        return {key: restrict(item, recorded[key]) for key, item in value.items() if key in recorded}
+        return {key: only_recorded_fields(item, recorded[key]) for key, item in value.items() if key in recorded}
     if isinstance(value, list) and isinstance(recorded, list) and len(value) == len(recorded):
-        return [restrict(*pair) for pair in zip(value, recorded, strict=True)]
+        return [only_recorded_fields(*pair) for pair in zip(value, recorded, strict=True)]
     return value
+
+
+def incident_fields(facts: dict[str, Any], *keys: str) -> dict[str, dict[str, Any]]:
+    """Return these fields of each incident in the facts, by its id."""
+    return {name: {key: incident[key] for key in keys} for name, incident in facts["incidents"].items()}
 
 
 async def poll(condition: Callable[[], Awaitable[Any]], seconds: float = TIMEOUT_SECONDS) -> Any:
@@ -46,6 +52,14 @@ async def poll(condition: Callable[[], Awaitable[Any]], seconds: float = TIMEOUT
     while not (result := await condition()) and time.monotonic() < deadline:
         await asyncio.sleep(0.2)
     return result
+
+
+@contextlib.contextmanager
+def reserved_ports(module_file: str) -> Iterator[None]:
+    """Wait until no parallel test process uses a module's fixed ports, and keep them out meanwhile."""
+    with Path(module_file).open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 @contextlib.asynccontextmanager

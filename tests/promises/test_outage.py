@@ -12,11 +12,12 @@ from typing import Any
 
 import pytest
 
+from tests.promises.messages import about_pages, action_of, incident_of, select, webhook_alerts
 from tests.promises.observation import Observations, observe_job_page, observe_outage
-from tests.promises.outage_stack import BACKUP, DOWN, outage_stack, ping, read_outage_facts, reopen_outage
+from tests.promises.outage_stack import DOWN, outage_stack, ping, read_outage_facts, reopen_outage
 from tests.promises.past_uptime import assert_past_uptime
-from tests.promises.services_stack import ServicesStack, ledger_counts, running, unpack
-from tests.promises.support import RECORDS, poll, releases_with, restrict
+from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
+from tests.promises.support import RECORDS, incident_fields, only_recorded_fields, poll, releases_with
 
 pytestmark = pytest.mark.slow
 
@@ -41,43 +42,16 @@ class Upgrade:
     missing: dict[str, Any]
 
 
-def incident_of(message: dict[str, Any]) -> str:
-    """Return PagerDuty's key, or the id of a webhook's incident."""
-    return message["body"].get("dedup_key") or message["body"]["incident"]["id"]
-
-
-def action_of(message: dict[str, Any]) -> str:
-    """Return `trigger`, `update`, `acknowledge` or `resolve`."""
-    return message["body"].get("event_action") or message["body"]["notify"]
-
-
-def is_page(message: dict[str, Any]) -> bool:
-    """Return whether the message has a page's severity. PagerDuty's triggers are its only events with a severity."""
-    details = message["body"].get("incident") or message["body"].get("payload", {})
-    return details.get("severity") in ("page", "critical")
-
-
-def about_pages(messages: list[dict[str, Any]], before: dict[str, Any]) -> list[dict[str, Any]]:
-    """Drop the messages about tickets: the time in which fivenines was off causes one, and so may a busy machine."""
-    pages = {*before["incidents"], *map(incident_of, filter(is_page, messages))}
-    return [message for message in messages if incident_of(message) in pages]
-
-
-def select(messages: list[dict[str, Any]], action: str, incident: str) -> list[dict[str, Any]]:
-    """Return an incident's messages with this action."""
-    return [message for message in messages if (action_of(message), incident_of(message)) == (action, incident)]
-
-
 async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
     """End the outages, and wait for their resolutions and for any that follow."""
 
-    def told(messages: list[dict[str, Any]], action: str) -> set[tuple[str, str]]:
+    def receivers(messages: list[dict[str, Any]], action: str) -> set[tuple[str, str]]:
         return {(name, message["to"]) for name in OPEN for message in select(messages, action, before["ids"][name])}
 
     stack.site.failing.clear()
     await ping(stack, "nightly", 0)
-    paged = told(before["messages"], "trigger")
-    await poll(lambda: asyncio.sleep(0, told(stack.site.messages, "resolve") >= paged))
+    paged = receivers(before["messages"], "trigger")
+    await poll(lambda: asyncio.sleep(0, receivers(stack.site.messages, "resolve") >= paged))
     await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + 1)
 
 
@@ -108,15 +82,10 @@ def upgrade(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return asyncio.run(run_upgrade(tmp_path_factory.mktemp("outage"), request.param))
 
 
-def incidents(facts: dict[str, Any], *keys: str) -> dict[str, dict[str, Any]]:
-    """Return these fields of each incident."""
-    return {name: {key: incident[key] for key in keys} for name, incident in facts["incidents"].items()}
-
-
 def assert_same_data(facts: dict[str, Any], before: dict[str, Any]) -> None:
     """Assert that the silences, actions, jobs, locations and counts are those that the release reported."""
     for fact in ("silences", "actions", "locations"):
-        assert restrict(facts[fact], before[fact]) == before[fact], fact
+        assert only_recorded_fields(facts[fact], before[fact]) == before[fact], fact
     for name, job in before["jobs"].items():
         for key in ("state", "last_ping_at", "last_success_at"):
             assert facts["jobs"][name][key] == job[key], (name, key)
@@ -127,14 +96,14 @@ def test_the_data_is_intact(upgrade: Upgrade) -> None:
     assert_same_data(upgrade.during, upgrade.before)
 
 
-def test_the_past_has_an_uptime(upgrade: Upgrade) -> None:
+def test_downtime_before_the_upgrade_is_as_staged(upgrade: Upgrade) -> None:
     assert_past_uptime(upgrade.folder, f"{upgrade.release}-outage", upgrade.before["stopped_at"])
 
 
 def test_the_incidents_continue_with_their_ids_and_acknowledgements(upgrade: Upgrade) -> None:
     keys = ("state", "services", "opened_at", "first_failure_at", "paged_at", "closed_at")
     keys += ("acknowledged_at", "acknowledged_by")
-    assert incidents(upgrade.during, *keys) == incidents(upgrade.before, *keys)
+    assert incident_fields(upgrade.during, *keys) == incident_fields(upgrade.before, *keys)
     shared = upgrade.during["incidents"][upgrade.before["ids"]["shop and blog"]]
     assert (shared["state"], shared["acknowledged_by"], set(shared["services"])) == ("open", "ann", {"shop", "blog"})
 
@@ -145,7 +114,9 @@ def test_nobody_is_paged_again_or_told_of_a_recovery_while_the_outages_last(upgr
 
 
 def test_recovery_closes_the_same_incidents_and_pages_nobody(upgrade: Upgrade) -> None:
-    assert incidents(upgrade.after, "state") == {name: {"state": "closed"} for name in upgrade.before["incidents"]}
+    assert incident_fields(upgrade.after, "state") == {
+        name: {"state": "closed"} for name in upgrade.before["incidents"]
+    }
     assert [message for message in upgrade.sent_after if action_of(message) == "trigger"] == []
 
 
@@ -167,18 +138,10 @@ def test_the_resolution_reaches_those_who_were_paged_under_the_same_key(upgrade:
 
 @pytest.mark.parametrize("name", OPEN)
 def test_the_resolution_has_the_labels_of_the_page(upgrade: Upgrade, name: str) -> None:
-    def alerts(messages: list[dict[str, Any]], action: str, status: str) -> set[tuple[object, ...]]:
-        webhooks = [item for item in select(messages, action, upgrade.before["ids"][name]) if item["to"] != "pagerduty"]
-        return {
-            (item["to"], item["body"]["groupKey"], alert["fingerprint"], *sorted(alert["labels"].items()))
-            for item in webhooks
-            for alert in item["body"]["alerts"]
-            if item["body"]["status"] == alert["status"] == status
-        }
-
-    paged = alerts(upgrade.before["messages"], "trigger", "firing")
+    incident = upgrade.before["ids"][name]
+    paged = webhook_alerts(select(upgrade.before["messages"], "trigger", incident), "firing")
     assert paged
-    assert alerts(upgrade.sent_after, "resolve", "resolved") == paged
+    assert webhook_alerts(select(upgrade.sent_after, "resolve", incident), "resolved") == paged
 
 
 def test_no_idempotency_key_is_used_again(upgrade: Upgrade) -> None:
@@ -210,12 +173,10 @@ def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
 async def test_the_backup_restores_and_starts(release: str, tmp_path: Path) -> None:
     before = unpack(tmp_path, f"{release}-outage")
     folder, at = tmp_path / "restored", before["stopped_at"] + 30
-    folder.mkdir()
-    async with running(folder, at, "restore", f"../{BACKUP}") as restore:
-        assert await restore.wait() == 0, (folder / "restore.log").read_text(encoding="utf-8")
+    await restore_backup(folder, at)
     async with outage_stack(folder, at, set(DOWN)) as stack:
         await stack.wait_for_probes("shop", at)
         restored = await read_outage_facts(stack, before["counted_until"])
     keys = ("state", "services", "opened_at", "first_failure_at", "closed_at")
-    assert incidents(restored, *keys) == incidents(before, *keys)
+    assert incident_fields(restored, *keys) == incident_fields(before, *keys)
     assert_same_data(restored, before)

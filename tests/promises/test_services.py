@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from tests.promises.observation import Observations, observe_services
-from tests.promises.past_uptime import assert_past_uptime
-from tests.promises.services_stack import ledger_counts, read_facts, reopen_state
-from tests.promises.support import RECORDS, releases_with, restrict
+from tests.promises.past_uptime import assert_past_uptime, is_estimated
+from tests.promises.services_stack import ledger_counts, read_facts, reopen_services
+from tests.promises.support import RECORDS, only_recorded_fields, releases_with
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +46,7 @@ class Upgrade:
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the state folder, read the facts, and then use the stack."""
     record = RECORDS[release]
-    async with reopen_state(folder, release) as (stack, before):
+    async with reopen_services(folder, release) as (stack, before):
         incident = before["incident"]["id"]
         await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS)
         after = await read_facts(stack, incident, before["counted_until"])
@@ -100,11 +100,11 @@ def test_the_incident_is_neither_paged_again_nor_resolved(upgrade: Upgrade) -> N
 
 @pytest.mark.parametrize("fact", ["silences", "maintenance", "actions"])
 def test_operator_actions_are_intact(upgrade: Upgrade, fact: str) -> None:
-    assert restrict(upgrade.after[fact], upgrade.before[fact]) == upgrade.before[fact]
+    assert only_recorded_fields(upgrade.after[fact], upgrade.before[fact]) == upgrade.before[fact]
 
 
 def test_the_report_is_intact_and_not_sent_again(upgrade: Upgrade) -> None:
-    assert restrict(upgrade.after["reports"], upgrade.before["reports"]) == upgrade.before["reports"]
+    assert only_recorded_fields(upgrade.after["reports"], upgrade.before["reports"]) == upgrade.before["reports"]
     assert upgrade.after["report files"] == upgrade.before["report files"]
     assert upgrade.sent_reports == []
 
@@ -121,9 +121,10 @@ def test_the_error_budgets_continue(upgrade: Upgrade) -> None:
     assert after["music"]["good"] > before["music"]["good"]
 
 
-def test_the_past_has_an_uptime_and_the_open_outage_adds_to_it(upgrade: Upgrade) -> None:
+def test_earlier_downtime_is_kept_and_the_open_outage_adds_to_it(upgrade: Upgrade) -> None:
     past = assert_past_uptime(upgrade.folder, f"{upgrade.release}-services", upgrade.before["stopped_at"])
-    live = {row["name"]: row["downtime_seconds"] for row in upgrade.after["services"] if row["uptime_estimated"]}
+    assert {row["uptime_estimated"] for row in upgrade.after["services"]} == {is_estimated(upgrade.release)}
+    live = {row["name"]: row["downtime_seconds"] for row in upgrade.after["services"]}
     assert (live["books"], live["music"]) == (0, past["music"])
     assert SETTLE_SECONDS - 2 <= live["shop"] - past["shop"] < 180
 

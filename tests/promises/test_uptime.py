@@ -10,6 +10,6 @@ from tests.promises.services_stack import unpack
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fixture", DOWNTIME)
-def test_a_folder_that_was_not_upgraded_gives_uptime(fixture: str, tmp_path: Path) -> None:
+def test_uptime_can_be_read_from_a_folder_before_its_upgrade(fixture: str, tmp_path: Path) -> None:
     facts = unpack(tmp_path, fixture)
     assert_past_uptime(tmp_path, fixture, facts.get("stopped_at") or facts["at"])

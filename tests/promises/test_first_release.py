@@ -1,6 +1,6 @@
 """Today's code opens the state folder of bb358b5 without losing a count or an item, or resolving an open incident.
 
-`fixtures/make_state.py` made the folder. Only one test may open it, because it needs fixed ports.
+`fixtures/make_first_release_state.py` made the folder. Only one test may open it, because it needs fixed ports.
 """
 
 import asyncio
@@ -13,13 +13,13 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from tests.promises.opening import (
+from tests.promises.first_release_stack import (
     FACTS,
     STATE,
-    Region,
+    FirstReleaseStack,
     counts_by_series,
+    first_release_stack,
     monthly_writes,
-    open_region,
     remote_write_receiver,
 )
 from tests.promises.past_uptime import assert_past_uptime
@@ -30,7 +30,7 @@ CANARIES = ["az1-canary-1", "az2-canary-1"]
 
 
 @pytest.mark.slow
-def test_an_upgrade_loses_nothing_and_tells_nobody_that_an_incident_is_over(tmp_path: Path) -> None:
+def test_an_upgrade_keeps_all_data_and_the_open_incident(tmp_path: Path) -> None:
     """The counts, items, pages and silences of bb358b5 are intact, and the components continue from them."""
     with tarfile.open(STATE) as archive:
         archive.extractall(tmp_path)
@@ -53,56 +53,56 @@ def test_an_upgrade_loses_nothing_and_tells_nobody_that_an_incident_is_over(tmp_
 async def run_upgraded(folder: Path) -> dict[str, Any]:
     """Collect the facts. The collector starts alone, so that its counts have no new results yet."""
     facts: dict[str, Any] = {}
-    async with remote_write_receiver() as receiver, open_region(folder, BEFORE["at"]) as region:
-        region.start("collector")
+    async with remote_write_receiver() as receiver, first_release_stack(folder, BEFORE["at"]) as stack:
+        stack.start("collector")
         span = f"start={BEFORE['at'] - 86400}&end={BEFORE['at'] + 86400}"
         facts["counts of each series"] = counts_by_series(
-            await poll(lambda: region.request("collector", f"/v1/intervals?{span}"))
+            await poll(lambda: stack.request("collector", f"/v1/intervals?{span}"))
         )
-        region.start("dns", "zone az1", "zone az2", "zone az3", "cfa")
+        stack.start("dns", "zone az1", "zone az2", "zone az3", "cfa")
         for zone in ("az1", "az2", "az3"):
-            await poll(lambda zone=zone: region.request(zone, "/ready"))  # type: ignore[misc]
-        started = region.now()
-        region.start("canary az1", "canary az2")
-        facts["items, read strongly"] = {key: await read_item(region, key) for key in BEFORE["items"]}
-        facts["groups whose replicas and archive are the same"] = await count_clean_groups(region)
-        await poll(lambda: has_new_probe(region, started))
-        facts |= await read_alerts(region)
-        facts["writes to orders in 30 days"] = await poll(lambda: monthly_writes(region))
-        await poll(lambda: canaries_with_spooled_results(region, all_of_them=True))
-        facts["canaries that delivered spooled results"] = await canaries_with_spooled_results(region)
+            await poll(lambda zone=zone: stack.request(zone, "/ready"))  # type: ignore[misc]
+        started = stack.now()
+        stack.start("canary az1", "canary az2")
+        facts["items, read strongly"] = {key: await read_item(stack, key) for key in BEFORE["items"]}
+        facts["groups whose replicas and archive are the same"] = await count_clean_groups(stack)
+        await poll(lambda: has_new_probe(stack, started))
+        facts |= await read_alerts(stack)
+        facts["writes to orders in 30 days"] = await poll(lambda: monthly_writes(stack))
+        await poll(lambda: canaries_with_spooled_results(stack, all_of_them=True))
+        facts["canaries that delivered spooled results"] = await canaries_with_spooled_results(stack)
         await poll(lambda: asyncio.sleep(0, receiver.seen))
     samples = [at / 1000 for points in receiver.held().values() for at, _ in points]
     facts["remote write resumes where it stopped"] = min(samples, default=BEFORE["at"]) < BEFORE["collector_stopped_at"]
     return facts
 
 
-async def read_item(region: Region, key: str) -> str | None:
+async def read_item(stack: FirstReleaseStack, key: str) -> str | None:
     """Return an item's value, read with strong consistency."""
     wanted = {"TableName": "orders", "Key": {"pk": {"S": key}, "sk": {"S": "-"}}, "ConsistentRead": True}
-    response = await poll(lambda: region.store("GetItem", **wanted))
+    response = await poll(lambda: stack.store("GetItem", **wanted))
     return response["Item"]["value"]["S"] if response and "Item" in response else None
 
 
-async def count_clean_groups(region: Region) -> int:
+async def count_clean_groups(stack: FirstReleaseStack) -> int:
     """Count the groups whose three replicas and archive have the same rows."""
-    zones = [await region.request(zone, "/scrub", {}) or {"groups": {}} for zone in ("az1", "az2", "az3")]
+    zones = [await stack.request(zone, "/scrub", {}) or {"groups": {}} for zone in ("az1", "az2", "az3")]
     groups = [group for zone in zones for group in zone["groups"].values()]
     return sum(len(group["replicas"]) == 3 and group["complete"] and group["clean"] for group in groups)
 
 
-async def has_new_probe(region: Region, started: float) -> bool:
+async def has_new_probe(stack: FirstReleaseStack, started: float) -> bool:
     """Return whether the alarm engine has evaluated a probe of the shop from this run."""
-    status = await region.request("cfa", "/v1/status")
+    status = await stack.request("cfa", "/v1/status")
     cells = [cell for cell in (status or {}).get("matrix", ()) if cell["endpoint"] == "shop"]
     return any((cell["last_at"] or 0) > started for cell in cells)
 
 
-async def read_alerts(region: Region) -> dict[str, Any]:
+async def read_alerts(stack: FirstReleaseStack) -> dict[str, Any]:
     """Return the incident's state, the notifications and the silences."""
-    incident = await region.request("cfa", f"/v1/incidents/{BEFORE['incident']}")
-    pages = (await region.request("cfa", "/v1/pages"))["pages"]
-    silences = (await region.request("cfa", "/v1/silences"))["silences"]
+    incident = await stack.request("cfa", f"/v1/incidents/{BEFORE['incident']}")
+    pages = (await stack.request("cfa", "/v1/pages"))["pages"]
+    silences = (await stack.request("cfa", "/v1/silences"))["silences"]
     return {
         "incident": incident and incident["state"],
         "pages other than updates": [[page["incident"], page["event"]] for page in pages if page["event"] != "update"],
@@ -110,10 +110,10 @@ async def read_alerts(region: Region) -> dict[str, Any]:
     }
 
 
-async def canaries_with_spooled_results(region: Region, *, all_of_them: bool = False) -> list[str]:
+async def canaries_with_spooled_results(stack: FirstReleaseStack, *, all_of_them: bool = False) -> list[str]:
     """Return the canaries that have delivered results from while the collector was down. ``all_of_them``: all or none."""
     span = f"start={BEFORE['collector_stopped_at']}&end={BEFORE['at']}&limit=100"
-    hosts = sorted({failure["host"] for failure in await region.request("collector", f"/v1/failures?{span}") or ()})
+    hosts = sorted({failure["host"] for failure in await stack.request("collector", f"/v1/failures?{span}") or ()})
     return hosts if hosts == CANARIES or not all_of_them else []
 
 

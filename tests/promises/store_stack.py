@@ -24,7 +24,7 @@ TOKENS = {"collector": "collector_token", "cfa": "operator_token", "follower": "
 
 
 @dataclass(frozen=True)
-class SmallStack:
+class StoreStack:
     """An HTTP client for the running servers."""
 
     secrets: Path
@@ -74,7 +74,7 @@ def _configuration(folder: Path, port: dict[str, int], receiver: str) -> dict[st
 
 
 @contextlib.asynccontextmanager
-async def small_stack(folder: Path) -> AsyncIterator[SmallStack]:
+async def store_stack(folder: Path) -> AsyncIterator[StoreStack]:
     """Start all servers, without waiting for them to listen."""
     timeout = aiohttp.ClientTimeout(TIMEOUT_SECONDS)
     async with serving(_accept) as receiver, aiohttp.ClientSession(timeout=timeout) as session:
@@ -90,7 +90,7 @@ async def small_stack(folder: Path) -> AsyncIterator[SmallStack]:
         tasks = [asyncio.ensure_future(component_coroutine(kind, settings, "az1")) for kind, settings in components]
         tasks.append(asyncio.ensure_future(traffic.run(config.traffic)))
         try:
-            yield SmallStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
+            yield StoreStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
         finally:
             for task in tasks:
                 task.cancel()

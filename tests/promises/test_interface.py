@@ -22,7 +22,7 @@ from fivenines.config import ConfigError, load
 from fivenines.practice.drills.scenario import ScenarioError, parse
 from tests.promises import interface
 from tests.promises.observation import Observations, observe_store
-from tests.promises.small_stack import SERVERS, small_stack
+from tests.promises.store_stack import SERVERS, store_stack
 from tests.promises.support import RECORDS, TIMEOUT_SECONDS, releases_with
 
 each_release = pytest.mark.parametrize("release", RECORDS)
@@ -36,27 +36,27 @@ def settings_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture(scope="module")
-def store(tmp_path_factory: pytest.TempPathFactory) -> Observations:
+def store_observations(tmp_path_factory: pytest.TempPathFactory) -> Observations:
     """Run all servers once, until they have shown everything in the records."""
     records = RECORDS.values()
     observations = Observations(records)
     routes = {server: [route for record in records for route in record["routes"].get(server, ())] for server in SERVERS}
 
     async def observe() -> None:
-        async with small_stack(tmp_path_factory.mktemp("store")) as stack:
+        async with store_stack(tmp_path_factory.mktemp("store")) as stack:
             await observe_store(stack, observations, routes)
 
     asyncio.run(observe())
     return observations
 
 
-def load_text(text: str) -> Any:
+def load_configuration(text: str) -> Any:
     """Load a configuration from a file with this text."""
     Path("fivenines.yaml").write_text(text, encoding="utf-8")
     return load(Path("fivenines.yaml"))
 
 
-def with_possible_answers(line: str) -> str:
+def with_valid_dns_answers(line: str) -> str:
     """Give a real record to the two recorded DNS samples that could never match, which is refused."""
     answers = "expect_answers: [192.0.2.1]"
     line = line.replace("expect_answers: [text]", answers)
@@ -64,7 +64,7 @@ def with_possible_answers(line: str) -> str:
 
 
 @cache
-def help_of(program: str) -> str:
+def help_text(program: str) -> str:
     """Return the output of `python -m PROGRAM --help`."""
     return subprocess.check_output([sys.executable, "-m", program, "--help"], text=True, timeout=TIMEOUT_SECONDS)
 
@@ -76,7 +76,7 @@ def test_no_command_option_or_argument_is_missing(release: str) -> None:
 
 
 @each_release
-def test_no_command_asks_for_more_than_it_did(release: str) -> None:
+def test_no_command_has_a_new_required_option(release: str) -> None:
     """No recorded command has gained a required option or argument."""
     recorded = set(RECORDS[release]["command line"])
     _, required = interface.command_line()
@@ -87,12 +87,12 @@ def test_no_command_asks_for_more_than_it_did(release: str) -> None:
 @pytest.mark.slow
 @pytest.mark.usefixtures("settings_folder")
 @each_release
-def test_no_setting_is_refused_that_was_accepted(release: str) -> None:
+def test_every_recorded_setting_is_still_accepted(release: str) -> None:
     """Every key and enumerated value is still accepted, even if the setting has a new name."""
     rejected = []
     for line in RECORDS[release]["settings"]:
         try:
-            load_text(with_possible_answers(line))
+            load_configuration(with_valid_dns_answers(line))
         except ConfigError as error:
             rejected.append(f"{line}: {error}")
     assert rejected == []
@@ -103,7 +103,7 @@ def test_no_setting_is_refused_that_was_accepted(release: str) -> None:
 @pytest.mark.parametrize("release", releases_with("defaults"))
 def test_no_default_has_changed(release: str) -> None:
     """Stating a key's recorded default gives the same configuration as leaving the key out."""
-    settings = cache(lambda text: load_text(text).model_dump())
+    settings = cache(lambda text: load_configuration(text).model_dump())
     defaults = RECORDS[release]["defaults"]
     assert [explicit for explicit, implicit in defaults.items() if settings(explicit) != settings(implicit)] == []
 
@@ -115,7 +115,7 @@ def test_no_fault_and_no_drill_is_missing(release: str) -> None:
 
 
 @each_release
-def test_no_drill_file_is_refused_that_was_accepted(release: str) -> None:
+def test_every_recorded_drill_file_is_still_accepted(release: str) -> None:
     rejected = []
     for line in RECORDS[release]["drill files"]:
         try:
@@ -126,7 +126,7 @@ def test_no_drill_file_is_refused_that_was_accepted(release: str) -> None:
 
 
 @each_release
-def test_no_documented_python_is_missing(release: str) -> None:
+def test_the_documented_python_interface_still_works(release: str) -> None:
     """The documented names can be imported and called as the documentation shows."""
     names: dict[str, Any] = {"array": np.array, "signature": inspect.signature}
     for line in RECORDS[release]["python"]:
@@ -138,7 +138,9 @@ def test_no_documented_python_is_missing(release: str) -> None:
 def test_no_documented_program_is_missing(release: str) -> None:
     """Each documented `python -m` program starts and has the same options."""
     programs = RECORDS[release]["python -m"].items()
-    assert [f"{program} {word}" for program, words in programs for word in words if word not in help_of(program)] == []
+    assert [
+        f"{program} {word}" for program, words in programs for word in words if word not in help_text(program)
+    ] == []
 
 
 @pytest.mark.parametrize("release", releases_with("prometheus rules"))
@@ -171,18 +173,18 @@ def test_installed_probes_are_found_by_their_entry_point(tmp_path: Path) -> None
 
 @pytest.mark.slow
 @each_release
-def test_no_route_and_no_metric_is_missing(release: str, store: Observations) -> None:
-    assert store.missing(RECORDS[release], "routes") == {}
-    assert store.missing(RECORDS[release], "metrics") == {}
+def test_no_route_and_no_metric_is_missing(release: str, store_observations: Observations) -> None:
+    assert store_observations.missing(RECORDS[release], "routes") == {}
+    assert store_observations.missing(RECORDS[release], "metrics") == {}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", releases_with("metric labels"))
-def test_no_metric_label_is_missing(release: str, store: Observations) -> None:
-    assert store.missing(RECORDS[release], "metric labels") == {}
+def test_no_metric_label_is_missing(release: str, store_observations: Observations) -> None:
+    assert store_observations.missing(RECORDS[release], "metric labels") == {}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", releases_with("response fields"))
-def test_no_response_field_is_missing(release: str, store: Observations) -> None:
-    assert store.missing(RECORDS[release], "response fields") == {}
+def test_no_response_field_is_missing(release: str, store_observations: Observations) -> None:
+    assert store_observations.missing(RECORDS[release], "response fields") == {}

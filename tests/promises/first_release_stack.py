@@ -51,7 +51,7 @@ CONFIGURATION: dict[str, Any] = {
 
 
 @dataclass
-class Region:
+class FirstReleaseStack:
     """A state folder and the process that runs components on it."""
 
     folder: Path
@@ -101,9 +101,9 @@ def counts_by_series(intervals: list[dict[str, Any]]) -> dict[str, dict[str, int
     return result
 
 
-async def monthly_writes(region: Region) -> int | None:
+async def monthly_writes(stack: FirstReleaseStack) -> int | None:
     """Return the alarm engine's count of successful writes to `orders` in 30 days."""
-    result = await region.request("cfa", "/v1/tables/orders")
+    result = await stack.request("cfa", "/v1/tables/orders")
     return result and int(result["views"][0]["sides"]["write"]["30d"]["good"])
 
 
@@ -123,7 +123,9 @@ async def remote_write_receiver() -> AsyncIterator[FakeReceiver]:
 
 
 @contextlib.asynccontextmanager
-async def open_region(folder: Path, at: float, feed_seconds: float = FOREVER) -> AsyncIterator[Region]:
+async def first_release_stack(
+    folder: Path, at: float, feed_seconds: float = FOREVER
+) -> AsyncIterator[FirstReleaseStack]:
     """Start the process with its clock set to ``at`` and no component running, and stop it gracefully afterwards."""
     collector = CONFIGURATION["collector"] | {"feed_retention_seconds": feed_seconds}
     (folder / "fivenines.yaml").write_text(yaml.safe_dump(CONFIGURATION | {"collector": collector}), encoding="utf-8")
@@ -135,7 +137,7 @@ async def open_region(folder: Path, at: float, feed_seconds: float = FOREVER) ->
     assert process.stdin is not None
     async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(10)) as session:
         try:
-            yield Region(folder, process, session, at)
+            yield FirstReleaseStack(folder, process, session, at)
         finally:
             process.stdin.close()
             await process.wait()
