@@ -9,14 +9,14 @@ from fivenines.practice.simulated_store.loop import run_virtually
 from tests.timing import at_once, stopwatch
 
 
-async def test_the_shortest_sleep_is_not_at_once() -> None:
+async def test_the_shortest_sleep_counts_as_waiting() -> None:
     """So polling is noticed, whatever its interval."""
     with pytest.raises(AssertionError, match="timer"), at_once(patience_seconds=0.1):
         await asyncio.sleep(0.001)
 
 
-async def test_a_stall_is_not_waiting() -> None:
-    """For neither instrument."""
+async def test_a_stall_does_not_count_as_waiting() -> None:
+    """This holds for both timers."""
     waited = stopwatch()
     with at_once():
         time.sleep(0.1)  # noqa: ASYNC251 (the stall is the point)

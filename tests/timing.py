@@ -11,7 +11,10 @@ TICK_SECONDS = 0.005
 
 @contextmanager
 def at_once(patience_seconds: float = 20.0) -> Iterator[None]:
-    """The block waits for no timer, however short: the loop's clock stands still in it. If it does, it fails after the patience."""
+    """Assert that the block waits for no timer, however short.
+
+    The loop's clock is stopped, so a wait fails at the timeout.
+    """
     loop = asyncio.get_running_loop()
     clock, stopped_at, give_up_at = loop.time, loop.time(), time.monotonic() + patience_seconds
     with patch.object(loop, "time", lambda: stopped_at if time.monotonic() < give_up_at else clock()):
@@ -20,9 +23,10 @@ def at_once(patience_seconds: float = 20.0) -> Iterator[None]:
 
 
 def stopwatch() -> Callable[[], float]:
-    """Starts one; the result stops it and tells the seconds. Time in which the loop stood still is left out.
+    """Start a stopwatch, and return a function that stops it and gives the seconds.
 
-    So it shows a wait for a timeout or a peer, and does not show code that blocks the loop.
+    Time in which the loop was stalled is left out, so it shows waits for a timeout or a peer, but not code that blocks
+    the loop.
     """
     loop = asyncio.get_running_loop()
     seconds, last = 0.0, loop.time()

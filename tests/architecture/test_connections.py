@@ -17,7 +17,7 @@ OWNERS = {
 
 
 @pytest.mark.parametrize(("pattern", "owner"), OWNERS.items(), ids=list(OWNERS.values()))
-def test_only_the_policy_decides(pattern: str, owner: str) -> None:
+def test_only_the_policy_modules_configure_connections(pattern: str, owner: str) -> None:
     copies = [
         f"{file.relative_to(ROOT)}: {found[0]}"
         for package in PACKAGES

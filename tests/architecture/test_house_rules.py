@@ -1,4 +1,4 @@
-"""The house rules, read from the code itself: arrows, purity, sizes, names, docs."""
+"""Architecture rules, checked against the source: imports, purity, sizes, names and docs."""
 
 import ast
 import json
@@ -33,7 +33,7 @@ CLOCKS = {"time", "monotonic", "perf_counter", "time_ns", "monotonic_ns", "now",
 BANNED_NAMES = {"utils", "util", "common", "helpers", "helper", "base", "manager", "misc"}
 FUNCTION_LINES = 50
 
-FILES = sorted(path for room in PACKAGES for path in (ROOT / room).rglob("*.py"))
+FILES = sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
 
 
 def module_name(path: Path) -> str:
@@ -55,13 +55,13 @@ def imported(tree: ast.AST) -> set[str]:
 
 @cache
 def trees() -> dict[Path, ast.Module]:
-    """Every source file, parsed: when a test asks, and not in each process that only collects."""
+    """Return every source file, parsed. This is lazy, so that collecting tests does not pay for it."""
     return {path: ast.parse(path.read_text(encoding="utf-8")) for path in FILES}
 
 
 @cache
 def kinds() -> dict[str, str]:
-    """``pure`` or ``shell``, as each module says of itself."""
+    """Return ``pure`` or ``shell`` for each module, as its docstring declares."""
     found = {
         module_name(path): re.search(r"\((pure|shell)\b", (ast.get_docstring(tree) or "").split("\n\n")[0])
         for path, tree in trees().items()
@@ -70,21 +70,20 @@ def kinds() -> dict[str, str]:
 
 
 def kind(module: str) -> str | None:
-    """None: it says nothing."""
+    """Return ``pure`` or ``shell``, or None if the module declares neither."""
     return kinds().get(module)
 
 
 @pytest.mark.slow
-def test_rooms_import_only_along_the_arrows() -> None:
-    """A room imports only what the design's arrows allow."""
+def test_packages_import_only_the_packages_that_they_may() -> None:
     wrong = []
     for path, tree in trees().items():
-        room = module_name(path).split(".")[0]
+        package = module_name(path).split(".")[0]
         for name in imported(tree):
             other = name.split(".")[0]
             if path.parent.name == "config" and name.startswith("fivenines_core.model.settings"):
                 continue  # the store's settings are part of the same file, and say what they are in the same way
-            if other == "tests" or (other in PACKAGES and other not in {room, *MAY_IMPORT[room]}):
+            if other == "tests" or (other in PACKAGES and other not in {package, *MAY_IMPORT[package]}):
                 wrong.append(f"{path.relative_to(ROOT)} imports {name}")
     assert wrong == []
 
@@ -103,8 +102,8 @@ def test_every_module_says_whether_it_is_pure_or_a_shell() -> None:
 
 
 @pytest.mark.slow
-def test_pure_modules_do_no_io_and_ask_no_clock() -> None:
-    """A pure module imports nothing that does I/O, logs, draws random numbers or tells the time."""
+def test_pure_modules_do_no_io_and_read_no_clock() -> None:
+    """A pure module imports nothing that does I/O, logs, draws random numbers or reads the time."""
     wrong = []
     for path, tree in trees().items():
         if kind(module_name(path)) != "pure":
@@ -151,7 +150,7 @@ def folder_imports() -> dict[tuple[str, str], list[str]]:
 
 @pytest.mark.slow
 def test_a_folder_never_imports_its_parent() -> None:
-    """Loose files stand on top: they start programs, and nothing below needs them."""
+    """The files directly in a folder start programs, so its subfolders must not need them."""
     wrong = [
         line for (here, there), lines in folder_imports().items() if here.startswith(f"{there}/") for line in lines
     ]
@@ -160,7 +159,7 @@ def test_a_folder_never_imports_its_parent() -> None:
 
 @pytest.mark.slow
 def test_two_folders_never_import_each_other() -> None:
-    """Nor do several in a circle: the folders of a room have an order in which each imports only what stands below it."""
+    """Longer cycles are forbidden too, so the folders of a package can be sorted by dependency."""
     below: dict[str, set[str]] = {}
     for here, there in folder_imports():
         below.setdefault(here, set()).add(there)
@@ -175,7 +174,7 @@ def test_two_folders_never_import_each_other() -> None:
 
 @pytest.mark.slow
 def test_two_folders_never_import_each_other_through_their_subfolders() -> None:
-    """Each import counts for the two folders at which its paths part."""
+    """Each import counts for the two folders at which its paths diverge."""
     siblings: dict[tuple[str, str], list[str]] = {}
     for (here, there), lines in folder_imports().items():
         paths = here.split("/"), there.split("/")
@@ -207,8 +206,7 @@ def test_functions_fit_in_the_head() -> None:
     assert wrong == []
 
 
-def test_nothing_is_called_utils() -> None:
-    """No module has a name that says nothing."""
+def test_no_module_has_a_vague_name_such_as_utils() -> None:
     assert [str(p.relative_to(ROOT)) for p in FILES if p.stem in BANNED_NAMES] == []
 
 
@@ -234,8 +232,7 @@ def test_every_command_has_help_with_an_example_and_a_line_in_the_docs(name: str
     assert f"`{name}" in (ROOT / "docs" / "reference" / "commands.md").read_text(encoding="utf-8")
 
 
-def test_the_command_line_of_the_design_is_complete() -> None:
-    """Every command that people script is there."""
+def test_the_commands_that_people_script_all_exist() -> None:
     wanted = {
         "up", "status", "endpoints", "config check", "config schema", "cluster run", "canary run", "collector run", "cfa run", "fault list",
         "fault add", "fault clear", "drill list", "drill run", "incidents", "silence add", "silence list", "silence expire", "backtest",
@@ -251,7 +248,7 @@ def test_the_checked_in_schema_is_the_models_schema() -> None:
 
 
 def test_the_annotated_configuration_holds_exactly_the_defaults() -> None:
-    """fivenines.yaml can be used as it is, and says what happens without it."""
+    """fivenines.yaml can be used as it is, and shows what happens without it."""
     assert load(ROOT / "fivenines.yaml") == Config()
 
 

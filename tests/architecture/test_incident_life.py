@@ -28,19 +28,18 @@ def calls(name):
 
 
 @pytest.mark.slow
-def test_one_file_builds_incidents():
-    """Detectors say what is so; ids, states and times come from the lifecycle."""
+def test_only_the_lifecycle_module_creates_incidents():
+    """Detectors report findings. Ids, states and times come from the lifecycle."""
     assert {path for path, _ in calls("Incident")} == {LIFECYCLE}
 
 
 @pytest.mark.slow
-def test_one_file_changes_their_states():
-    """Nobody else opens, pages or closes one by replacing its fields."""
+def test_only_the_lifecycle_module_changes_an_incidents_state():
     changed = {path for path, node in calls("replace") if STATE & {keyword.arg for keyword in node.keywords}}
     assert changed == {LIFECYCLE, VIEW}
 
 
 @pytest.mark.slow
-def test_one_file_commits_incidents():
-    """What is durable together is written in one transaction, in one place."""
+def test_only_one_module_commits_incidents():
+    """Data that must be durable together is written in one transaction."""
     assert {path for path, node in nodes() if isinstance(node, ast.Attribute) and node.attr == "apply"} == {COMMIT}

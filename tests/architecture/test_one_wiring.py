@@ -19,8 +19,8 @@ BUILT_BY = {
 
 
 @pytest.mark.parametrize("name", BUILT_BY)
-def test_the_simulation_makes_none_by_itself(name: str) -> None:
-    """A part that the simulation wired by hand could differ from the deployed one, and prove nothing of it."""
+def test_the_simulation_wires_no_component_by_itself(name: str) -> None:
+    """A component that it wired by hand could differ from the deployed one."""
     made = [
         f"{path.relative_to(ROOT)}:{node.lineno} makes a {name}; take it from {BUILT_BY[name]}"
         for path in sorted((ROOT / "fivenines" / "practice").glob("simulated_*/*.py"))

@@ -33,7 +33,7 @@ asyncio.run(main())
 
 
 @pytest.mark.slow
-def test_a_web_check_pages_without_them(tmp_path):
+def test_a_web_check_pages_without_importing_optional_features(tmp_path):
     settings = {name: {"port": free_port()} for name in ("collector", "cfa", "console")}
     settings["canary"] = {"admin_ports": {"local": free_port()}}
     settings["services"] = {"shop": {"url": f"http://127.0.0.1:{free_port()}/", "page_after": "1s"}}

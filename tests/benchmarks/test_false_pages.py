@@ -10,23 +10,25 @@ from cfa.config.policy import SECONDS_PER_YEAR
 
 
 @pytest.mark.parametrize("again", [1e-4, AGAIN])
-def test_the_share_of_failures_is_kept(again: float) -> None:
-    """Bursts change how failures come, not how many."""
+def test_bursts_do_not_change_the_share_of_failures(again: float) -> None:
     rng, chain = np.random.default_rng(1), Chain(share=1e-4, again=again)
     gaps = chain.gaps(rng, (200_000,))
     assert len(gaps) / (gaps.sum() + len(gaps)) == pytest.approx(1e-4, rel=0.02)
 
 
 @pytest.mark.slow
-def test_the_bound_is_exact() -> None:
+def test_the_confidence_bound_is_exact() -> None:
     """No event in three years: with 95 % confidence fewer than one a year."""
     assert upper_bound(0) / 3 == pytest.approx(0.9986, abs=1e-4)
     assert upper_bound(1) == pytest.approx(4.744, abs=1e-3)
 
 
 @pytest.mark.slow
-def test_the_simulated_counters_would_show_a_page() -> None:
-    """A week with a fail-over of each table wakes nobody; the same week with a minute's outage of one table's writes pages once."""
+def test_the_simulated_counters_can_page() -> None:
+    """A week with a failover of each table pages nobody.
+
+    With a one-minute outage of one table's writes, it pages once.
+    """
     stack = Stack(np.random.default_rng(1), weeks=1)
     stack.live()
     assert stack.pages == 0

@@ -20,10 +20,9 @@ EXAMPLES = re.findall(r"```yaml\n(.*?)```", TEXT, re.DOTALL)
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_every_example_is_a_configuration(example: str) -> None:
-    """As it stands, without a word added."""
-    said = set(re.findall(r"^  ([a-z_]+):", example, re.MULTILINE))
-    assert said <= set(parse(example, "docs/reference/canary.md").canary.model_fields_set)
+def test_every_example_loads_as_a_configuration(example: str) -> None:
+    documented = set(re.findall(r"^  ([a-z_]+):", example, re.MULTILINE))
+    assert documented <= set(parse(example, "docs/reference/canary.md").canary.model_fields_set)
 
 
 def test_every_kind_of_check_has_an_example() -> None:
@@ -49,8 +48,7 @@ def test_every_reason_it_names_exists() -> None:
     assert {word for word in named if not word.startswith(("canary_", "fivenines_"))} - known <= others
 
 
-def test_every_metric_is_named() -> None:
-    """What a canary process shows is in the table at the end."""
+def test_every_metric_is_documented() -> None:
     registry = CollectorRegistry()
     Metrics(registry)
     names = {f"{one.name}_total" if one.type == "counter" else one.name for one in registry.collect()}

@@ -38,8 +38,8 @@ class FakeDns(asyncio.DatagramProtocol):
         self.addresses: dict[str, list[str]] = {HOST: list(ADDRESSES)}
         self.services: dict[str, list[tuple[str, int]]] = {}
         self.mode = "ok"
-        self.asked = 0
-        self.asked_tcp = 0
+        self.queries = 0
+        self.tcp_queries = 0
         self.transport: asyncio.DatagramTransport | None = None
         self.port = 0
 
@@ -63,8 +63,8 @@ class FakeDns(asyncio.DatagramProtocol):
             known = {"A": [], "AAAA": []}
             for address in self.addresses.get(text, ()):
                 known["AAAA" if ":" in address else "A"].append(address)
-            if said := known.get(dns.rdatatype.to_text(kind)):
-                response.answer.append(dns.rrset.from_text(name, 5, "IN", kind, *said))
+            if reply := known.get(dns.rdatatype.to_text(kind)):
+                response.answer.append(dns.rrset.from_text(name, 5, "IN", kind, *reply))
             if kind == dns.rdatatype.SRV and text in self.services:
                 lines = [f"0 0 {port} {target}." for target, port in self.services[text]]
                 response.answer.append(dns.rrset.from_text(name, 5, "IN", "SRV", *lines))
@@ -76,14 +76,14 @@ class FakeDns(asyncio.DatagramProtocol):
 
     def datagram_received(self, data: bytes, addr: Any) -> None:
         """A query over UDP."""
-        self.asked += 1
+        self.queries += 1
         answer = self.answer(data)
         if answer is not None and self.transport is not None:
             self.transport.sendto(answer, addr)
 
     async def serve_tcp(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """A query over TCP."""
-        self.asked_tcp += 1
+        self.tcp_queries += 1
         with contextlib.suppress(asyncio.IncompleteReadError, OSError):
             wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
             answer = self.answer(wire, tcp=True)
@@ -126,7 +126,7 @@ class FakeStore:
         self.partitions = partitions
         self.items: dict[tuple[str, str], dict[str, Any]] = {}
         self.mode = "ok"
-        self.says_partition = True
+        self.names_partition = True
         self.connections = 0
         self.requests: list[tuple[str, dict[str, str], dict[str, Any]]] = []
         self.writers: set[asyncio.StreamWriter] = set()
@@ -192,19 +192,19 @@ class FakeStore:
                 return "", {"TableNames": ["canary"]}
 
     def headers(self, address: str, pk: str, body: bytes) -> dict[str, str]:
-        """What a router says beside the body."""
+        """Return the headers that a router sends."""
         zone = f"az{address.rsplit('.', 1)[-1]}"
         crc = zlib.crc32(body) + (1 if self.mode == "bad_crc" else 0)
-        said = {
+        reply = {
             "x-amzn-RequestId": "R" * 52,
             "x-amz-crc32": str(crc),
             "x-router": f"{zone}-router-1",
             "x-replica": f"{zone}-node-2",
             "x-partition": self.partition_of(pk),
         }
-        if not self.says_partition:
-            del said["x-partition"]
-        return said
+        if not self.names_partition:
+            del reply["x-partition"]
+        return reply
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """One client's connection."""
@@ -219,8 +219,8 @@ class FakeStore:
                 if self.mode == "cut":
                     writer.transport.abort()
                     return
-                status, said, out = self.answer(address, headers, body)
-                lines = "".join(f"{name}: {value}\r\n" for name, value in said.items())
+                status, reply, out = self.answer(address, headers, body)
+                lines = "".join(f"{name}: {value}\r\n" for name, value in reply.items())
                 writer.write(f"HTTP/1.1 {status} X\r\n{lines}Content-Length: {len(out)}\r\n\r\n".encode() + out)
                 await writer.drain()
         except (asyncio.IncompleteReadError, OSError):

@@ -1,5 +1,5 @@
 # ruff: noqa: D102 -- cluster.ports.Store says what its methods do
-"""A :class:`cluster.contract.store.Store` in memory: what the front's tests serve."""
+"""A :class:`cluster.contract.store.Store` in memory, for tests of the router's front end."""
 
 import dataclasses
 from collections.abc import Callable
@@ -42,7 +42,7 @@ class MemoryStore:
     items: dict[str, dict[ItemKey, bytes]] = dataclasses.field(default_factory=dict)
     failing: StoreError | Exception | None = None
     failing_keys: set[bytes] = dataclasses.field(default_factory=set)
-    asked: list[tuple[Any, ...]] = dataclasses.field(default_factory=list)
+    calls: list[tuple[Any, ...]] = dataclasses.field(default_factory=list)
 
     def _fail(self, key: ItemKey | None = None) -> None:
         if self.failing is not None and (not self.failing_keys or (key and key.partition_key in self.failing_keys)):
@@ -86,7 +86,7 @@ class MemoryStore:
         return None if stored is None else msgspec.json.decode(stored)
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
-        self.asked.append(("read", table.name, strong))
+        self.calls.append(("read", table.name, strong))
         self._fail(key)
         return ReadAnswer(item=self._item(table, key), via=VIA)
 
@@ -108,7 +108,7 @@ class MemoryStore:
         if self.failing is not None:
             then(self.failing if isinstance(self.failing, StoreError) else None)
             return
-        self.asked.append(("read", table.name, strong))
+        self.calls.append(("read", table.name, strong))
         then(ReadAnswer(item=self._item(table, key), via=VIA))
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:

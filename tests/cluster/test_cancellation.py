@@ -14,8 +14,8 @@ from fivenines.practice.simulated_store.loop import run_virtually
 
 
 @pytest.mark.parametrize("turns", range(6))
-def test_memds_ends_when_a_nudge_comes_with_its_end(turns):
-    """So many turns of the loop after a nudge, a cancellation is still a cancellation."""
+def test_memds_stops_when_a_nudge_arrives_with_its_cancellation(turns):
+    """The cancellation comes a varying number of loop turns after the nudge."""
 
     async def story():
         hub = Hub(topology := build(ClusterConfig(), single=False), "az1", carrier=Connections(topology, "az1", b""))

@@ -23,15 +23,14 @@ async def all_read(region, expected, *, zone, strong=True):
     return {pk: await region.get(pk, zone=zone, strong=strong) for pk in expected} == expected
 
 
-async def test_thin_path(region):
-    """What was written through one zone's router is read strongly through another's."""
+async def test_a_write_through_one_zone_is_read_strongly_through_another(region):
     await region.put("a", "1", zone="az1")
     assert await region.get("a", zone="az2") == "1"
 
 
 @pytest.mark.slow
-async def test_zone_dies_and_returns(region):
-    """When a zone dies, writes come back within 10 s, no acknowledged write is lost, and the zone catches up when it returns."""
+async def test_writes_resume_when_a_zone_dies_and_it_catches_up_on_return(region):
+    """They resume within 10 s, and no acknowledged write is lost."""
     before = await written(region, 30)
     await region.kill("az1")
     after = await written(region, 30, zone="az3")

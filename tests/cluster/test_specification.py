@@ -68,42 +68,41 @@ MUTATIONS = [
 
 
 def explore(model: str, defines: list[str], directory: Path, *options: str) -> str:
-    """What the verifier of ``model`` says that Spin generates; it stops at the first violation and leaves a trail."""
+    """Return the output of Spin's verifier for ``model``. It stops at the first violation and leaves a trail."""
     flags = [f"-D{define}" for define in defines]
     steps = [
         [program("spin"), "-a", *flags, str(SPECIFICATION / f"{model}.pml")],
         [program("gcc"), "-w", "-DSAFETY", "-DNOFAIR", "-DMEMLIM=2000", *options, "-o", "pan", "pan.c"],
         ["./pan", "-m10000", "-w22"],
     ]
-    said = ""
+    output = ""
     for step in steps:
         done = subprocess.run(step, cwd=directory, capture_output=True, text=True, timeout=1800, check=False)
-        said = done.stdout + done.stderr
-        assert done.returncode == 0, said
-    return said
+        output = done.stdout + done.stderr
+        assert done.returncode == 0, output
+    return output
 
 
 @pytest.mark.parametrize(("model", "size"), COMPLETE, ids=[f"{model}: {size}" for model, size in COMPLETE])
 def test_no_reachable_state_violates_an_invariant(model: str, size: str, tmp_path: Path) -> None:
     """Spin visits every state of the model, to the end, and finds no assertion violated in any of them."""
-    said = explore(model, size.split(), tmp_path, "-O1")
-    assert "errors: 0" in said, said
-    assert "Full statespace search" in said, said
+    output = explore(model, size.split(), tmp_path, "-O1")
+    assert "errors: 0" in output, output
+    assert "Full statespace search" in output, output
     for unfinished in ("not completed", "max search depth too small", "out of memory", "Bit statespace"):
-        assert unfinished not in said, said
-    print(next(line.strip() for line in said.splitlines() if "states, stored" in line))
+        assert unfinished not in output, output
+    print(next(line.strip() for line in output.splitlines() if "states, stored" in line))
 
 
 @pytest.mark.parametrize(
     ("model", "mutation", "size", "invariant"), MUTATIONS, ids=[f"{m[1]}-{m[3]}" for m in MUTATIONS]
 )
-def test_a_rule_that_is_left_out_is_missed(
+def test_spin_finds_a_violation_when_a_rule_is_removed(
     model: str, mutation: str, size: str, invariant: str, tmp_path: Path
 ) -> None:
-    """Without the rule, Spin finds a run that violates the invariant, and leaves its trail."""
     defines = [f"MUTATION_{mutation}", *size.split()]
-    said = explore(model, defines, tmp_path, "-O0", "-DREVERSE", "-DT_REVERSE")
-    assert f"assertion violated {invariant}" in said, said
+    output = explore(model, defines, tmp_path, "-O0", "-DREVERSE", "-DT_REVERSE")
+    assert f"assertion violated {invariant}" in output, output
     assert list(tmp_path.glob("*.trail"))
 
 

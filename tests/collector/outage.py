@@ -52,7 +52,7 @@ async def send_batches(client: Client, *, seconds: float, first: int = 1) -> int
     return sequence
 
 
-async def until_told(client: Client, *, seconds: float = 30, newest: int | None = None) -> None:
+async def until_sent(client: Client, *, seconds: float = 30, newest: int | None = None) -> None:
     """Until the receiver has taken all that is in the feed now."""
     newest = newest or (await feed(client))[-1].cursor
     async with asyncio.timeout(seconds):
@@ -106,8 +106,8 @@ def _check_series(points: list[tuple[int, float]], grown: list[tuple[float, int]
     assert len(set(times)) == len(times), "no sample twice"
     assert points[0][1] == 0, "a series begins with a zero"
     assert points[-1][1] == sums[-1], f"the end is what the feed adds up to: {points[-4:]}, {grown[-8:]}, {sums[-8:]}"
-    told = [value for _, value in points]
-    assert told == sorted(told)
+    values = [value for _, value in points]
+    assert values == sorted(values)
     due = set[int]()
     for at_ms, value in points:
         assert at_ms % step == 0
@@ -132,7 +132,7 @@ async def outage(receiver: RealReceiver, folder: Path, *, before: float, away: f
         assert figure(await page(client), "collector_remote_write_behind_entries") > 0
         await receiver.start()
         await send_batches(client, seconds=after, first=following)
-        await until_told(client)
+        await until_sent(client)
         entries = await feed(client)
         text = await page(client)
         assert figure(text, 'collector_remote_write_samples_total{receiver="peer",result="refused"}') == 0

@@ -73,7 +73,7 @@ class RealReceiver:
             await self.process.wait()
 
     async def held(self, match: str, seconds: int) -> Held:
-        """Every sample of the series that match, as the receiver's own API tells them."""
+        """Return every sample of the matching series, from the receiver's own API."""
         async with (
             aiohttp.ClientSession() as session,
             session.get(f"{self.base}/api/v1/query", params={"query": f"{match}[{seconds}s]"}) as answer,
@@ -123,7 +123,7 @@ def _victoria(folder: Path, port: int) -> list[str]:
 
 @contextlib.asynccontextmanager
 async def real(kind: str, folder: Path) -> AsyncIterator[RealReceiver]:
-    """``prometheus`` is killed with -9; VictoriaMetrics, which keeps its newest seconds in memory, is told to stop."""
+    """Run a real receiver. Prometheus is killed, but VictoriaMetrics is stopped, as it keeps new samples in memory."""
     folder.mkdir(parents=True, exist_ok=True)  # noqa: ASYNC240 (a test)
     receiver: RealReceiver
     if kind == "prometheus":
@@ -138,7 +138,7 @@ async def real(kind: str, folder: Path) -> AsyncIterator[RealReceiver]:
 
 
 @dataclass
-class Taken:
+class ReceivedRequest:
     """One request as the fake receiver saw it."""
 
     headers: dict[str, str]
@@ -150,15 +150,15 @@ class FakeReceiver:
     """Answers with the statuses it is given, one a request, then 204; keeps what it was sent."""
 
     answers: list[tuple[int, dict[str, str]]] = field(default_factory=list)
-    seen: list[Taken] = field(default_factory=list)
+    seen: list[ReceivedRequest] = field(default_factory=list)
     statuses: list[int] = field(default_factory=list)
     at: list[float] = field(default_factory=list)
     url: str = ""
-    decide: Callable[[Taken], int] | None = None
+    decide: Callable[[ReceivedRequest], int] | None = None
 
     async def answer(self, request: web.Request) -> web.Response:
         """As planned."""
-        taken = Taken(dict(request.headers), decode(await request.read()))
+        taken = ReceivedRequest(dict(request.headers), decode(await request.read()))
         status, headers = self.answers.pop(0) if self.answers else (204, {})
         if self.decide is not None:
             status = self.decide(taken)

@@ -43,15 +43,15 @@ Sums = Counter[tuple[int, str]]
 
 
 class Day:
-    """The true time, and the collector's idea of it; ``told[sender, number]``: what the collector has said it took."""
+    """The true time and the collector's time. ``acknowledged`` has the batches that the collector acknowledged."""
 
     def __init__(self, folder: Path) -> None:
-        self.now, self.ahead, self.dice = BEGIN, 0.0, random.Random(7)
+        self.now, self.ahead, self.rng = BEGIN, 0.0, random.Random(7)
         self.folder = folder
-        self.told: dict[tuple[str, str, int], Sums] = {}
+        self.acknowledged: dict[tuple[str, str, int], Sums] = {}
 
     def clock(self) -> float:
-        """What the collector takes for the time."""
+        """Return the collector's time."""
         return self.now + self.ahead
 
     async def post(self, client: Client, path: str, body: bytes) -> tuple[int, Any]:
@@ -59,47 +59,47 @@ class Day:
         async with client.session.post(
             client.base + path, data=body, headers={"Content-Type": "application/json"}
         ) as answer:
-            status, said = answer.status, await answer.json()
-        return status, said
+            status, reply = answer.status, await answer.json()
+        return status, reply
 
     def is_lost(self) -> bool:
         """Whether an answer does not arrive."""
-        return self.dice.random() < 0.1
+        return self.rng.random() < 0.1
 
     def sums(self, kind: str) -> Sums:
         """All that was taken of a kind of senders, each batch once."""
-        return sum((one for (sender, _, _), one in self.told.items() if sender == kind), Sums())
+        return sum((one for (sender, _, _), one in self.acknowledged.items() if sender == kind), Sums())
 
 
 class Canary:
     """A host with its spool on disk."""
 
     def __init__(self, day: Day) -> None:
-        self.day, self.lives = day, 0
+        self.day, self.starts = day, 0
         self.restart()
 
     def restart(self) -> None:
-        """Another life."""
-        if self.lives:
+        """Restart the host."""
+        if self.starts:
             self.spool.close()
-        self.lives += 1
+        self.starts += 1
         disk = DiskStore(self.day.folder / "spool", max_bytes=2**24, fsync=False)
-        self.spool = Spool("az1-canary-1", "az1", f"life-{self.lives}", store=disk, earlier=disk.earlier)
+        self.spool = Spool("az1-canary-1", "az1", f"life-{self.starts}", store=disk, earlier=disk.earlier)
 
     async def work(self, client: Client) -> None:
         """Five minutes' counts, and what waits."""
         day = self.day
-        counts = {Outcome.SUCCESS: day.dice.randrange(100), Outcome.TIMEOUT: day.dice.randrange(3)}
+        counts = {Outcome.SUCCESS: day.rng.randrange(100), Outcome.TIMEOUT: day.rng.randrange(3)}
         reading = Reading(series=make_series(), at=int(day.now), counts=counts)
         self.spool.add(BatchContent((reading,)), None, day.now)
         while (bound := self.spool.next(day.now)) is not None:
-            status, said = await day.post(client, "/v1/batches", bound.body)
+            status, reply = await day.post(client, "/v1/batches", bound.body)
             if status == 200:
                 batch = json.loads(bound.body)
                 found = Sums()
                 for one in batch["readings"]:
                     found.update({(interval_of(one["at"]), word): count for word, count in one["counts"].items()})
-                day.told.setdefault(("canary", batch["boot"], batch["sequence"]), found)
+                day.acknowledged.setdefault(("canary", batch["boot"], batch["sequence"]), found)
             if day.is_lost():
                 self.spool.failed(doubtful=True)
                 self.spool.recovered(0)
@@ -107,8 +107,8 @@ class Canary:
             if status == 200:
                 self.spool.acknowledge()
             else:
-                assert status == 422, said
-                self.spool.refuse(said["error"], day.now)
+                assert status == 422, reply
+                self.spool.refuse(reply["error"], day.now)
 
 
 class Program:
@@ -120,55 +120,55 @@ class Program:
         self.started = day.now + 1  # after the collector: nothing of it is past
 
     def restart(self) -> None:
-        """Another life."""
+        """Restart the program."""
         self.started, self.value, self.known = self.day.now - 60, 0, 0
 
     async def work(self, client: Client) -> None:
         """Five minutes' counts, and what waits."""
         if self.started > self.day.now:
             return
-        self.value += self.day.dice.randrange(50)
+        self.value += self.day.rng.randrange(50)
         body = a_request(self.value, start=self.started, at=self.day.now, **{"service.name": "shop"})
         for _ in range(1 + self.day.is_lost()):
-            status, said = await self.day.post(client, "/v1/otlp/v1/metrics", body)
+            status, reply = await self.day.post(client, "/v1/otlp/v1/metrics", body)
             assert status == 200
-        if "partialSuccess" not in said:
+        if "partialSuccess" not in reply:
             self.exports += 1
             growth = Sums({(interval_of(self.day.now), "success"): self.value - self.known})
-            self.day.told["program", "", self.exports], self.known = growth, self.value
+            self.day.acknowledged["program", "", self.exports], self.known = growth, self.value
 
 
 class Balancer:
     """Counts requests of single tables."""
 
     def __init__(self, day: Day) -> None:
-        self.day, self.lives = day, 0
+        self.day, self.starts = day, 0
         self.restart()
 
     def restart(self) -> None:
-        """Another life."""
-        self.lives += 1
-        self.outgoing = Outgoing("lb-1", "az1", f"life-{self.lives}")
+        """Restart the balancer."""
+        self.starts += 1
+        self.outgoing = Outgoing("lb-1", "az1", f"life-{self.starts}")
 
     async def work(self, client: Client) -> None:
         """Five minutes' counts, and what waits."""
         day, operation = self.day, OperationClass.WRITE
         for table in ("orders", "carts"):
             series = Series(vantage=Vantage.CUSTOMER, host="lb-1", zone="az1", operation=operation, table=table)
-            self.outgoing.add("success", self.outgoing.number(series), 1 + day.dice.randrange(50))
+            self.outgoing.add("success", self.outgoing.number(series), 1 + day.rng.randrange(50))
         self.outgoing.cut(int(day.now), sent_at=day.now)
         while (body := self.outgoing.next()) is not None:
-            status, said = await day.post(client, "/v1/counters", body)
+            status, reply = await day.post(client, "/v1/counters", body)
             frame = decode(body)
             if status == 200 and isinstance(frame.header, Counts):
                 found = Sums()
                 for one in frame.increments:
                     found[interval_of(frame.header.at), one.place] += int(np.sum(one.values))
-                day.told.setdefault(("balancer", frame.header.boot, frame.header.sequence), found)
+                day.acknowledged.setdefault(("balancer", frame.header.boot, frame.header.sequence), found)
             if day.is_lost():
                 self.outgoing.handle_response(0, {}, at=day.now)
                 return
-            self.outgoing.handle_response(status, said, at=day.now)
+            self.outgoing.handle_response(status, reply, at=day.now)
 
 
 @asynccontextmanager
@@ -209,7 +209,7 @@ def berlin() -> AsyncIterator[None]:
 async def test_a_day_of_wrong_clocks_and_restarts_is_counted_exactly(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:
-    """Interval by interval the ledger has what a plain sum of the acknowledged has: of canaries, programs and single tables."""
+    """In each interval, the ledger equals a plain sum of the acknowledged batches of canaries, programs and tables."""
     day = Day(tmp_path)
     senders = [Canary(day), Program(day), Balancer(day)]
     config = config_of(history=HistoryConfig(enabled=False), request_seconds=2.0)

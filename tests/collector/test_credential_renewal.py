@@ -18,7 +18,7 @@ from fivenines_core.io.reloading import ReloadingValue
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.wire.codec import encode
 from tests.collector.api.tls_support import Authority, post, trusting
-from tests.collector.outage import collector_config, receiver_config, until_told
+from tests.collector.outage import collector_config, receiver_config, until_sent
 from tests.collector.samples import Client, make_batch, running
 from tests.dashboards.peers import program
 from tests.ports import free_port
@@ -48,7 +48,7 @@ def test_a_value_follows_its_files_and_survives_half_a_renewal(tmp_path: Path) -
 
 
 def test_a_secret_survives_half_a_renewal(tmp_path: Path) -> None:
-    """While its file is empty or away the former word is shown; before there was one, whoever asks is told why there is none."""
+    """While its file is empty or missing, the previous value is used. Without one, the error says why."""
     file = tmp_path / "token"
     with pytest.raises(FileNotFoundError):
         read_secret(file)
@@ -62,8 +62,8 @@ def test_a_secret_survives_half_a_renewal(tmp_path: Path) -> None:
     assert read_secret(file) == "second"
 
 
-async def test_a_client_goes_by_the_certificates_that_are_there_now(config_of: Configure, tmp_path: Path) -> None:
-    """One session outlives both its own certificate and the authority that it knows the collector by."""
+async def test_a_client_uses_the_current_certificates(config_of: Configure, tmp_path: Path) -> None:
+    """One session outlives both its own certificate and the collector's authority."""
     files = [tmp_path / name for name in ("ca.pem", "own.crt", "own.key", "its.crt", "its.key")]
 
     def renew(authority: Authority) -> None:
@@ -84,8 +84,8 @@ async def test_a_client_goes_by_the_certificates_that_are_there_now(config_of: C
                     files[0].write_text("half of an author")
 
 
-async def test_a_token_that_is_changed_holds_at_once(config_of: Configure, tmp_path: Path) -> None:
-    """The new one opens, the old one does not, for writers and for readers."""
+async def test_a_changed_token_applies_at_once(config_of: Configure, tmp_path: Path) -> None:
+    """The new one is accepted and the old one is not, for writers and readers."""
     write, read = tmp_path / "write", tmp_path / "read"
     write.write_text("old")
     read.write_text("old-reader")
@@ -139,7 +139,7 @@ async def receiver(tls: ssl.SSLContext) -> AsyncIterator[tuple[str, list[str]]]:
     await runner.cleanup()
 
 
-async def test_remote_write_shows_the_certificate_that_is_there_now(tmp_path: Path) -> None:
+async def test_remote_write_presents_the_current_certificate(tmp_path: Path) -> None:
     """A client certificate lives for days, a collector for months."""
     ours = Authority(tmp_path, "ours")
     server = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(ours.file))
@@ -156,10 +156,10 @@ async def test_remote_write_shows_the_certificate_that_is_there_now(tmp_path: Pa
         settings = {"ca_file": ours.file, "client_certificate_file": certificate, "client_key_file": key}
         async with running(collector_config(tmp_path, receiver_config(url, **settings))) as client:
             await client.post(make_batch(1))
-            await until_told(client)
+            await until_sent(client)
             renew("second")
             await client.post(make_batch(2))
-            await until_told(client, newest=2)
+            await until_sent(client, newest=2)
     assert shown[0] == "first"
     assert shown[-1] == "second"
 
@@ -219,7 +219,7 @@ async def test_the_token_of_a_nats_server_is_changed(config_of: Configure, tmp_p
 
 
 @pytest.mark.peer("nats-server")
-async def test_a_nats_server_may_have_and_ask_for_certificates_of_a_private_authority(
+async def test_a_nats_server_may_use_and_require_certificates_of_a_private_authority(
     config_of: Configure, tmp_path: Path
 ) -> None:
     """It is known by ``ca_file``, and we by our own certificate."""

@@ -27,7 +27,7 @@ class Sender:
         self.repeated = 0
 
     async def send(self, client: Client, stop: asyncio.Event) -> None:
-        """Until told to stop, or the collector is dead."""
+        """Send until stopped, or until the collector is dead."""
         with contextlib.suppress(aiohttp.ClientError, OSError):
             while not stop.is_set():
                 status, answer = await client.post(make_batch(self.sequence, host=self.host))
@@ -42,14 +42,17 @@ class Sender:
 async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
     config_of: Callable[..., CollectorConfig],
 ) -> None:
-    """Six hosts send as fast as they can through six deaths; feed and ledger then hold each acknowledged batch exactly once."""
-    config, dice = config_of(), random.Random(9)
+    """Six hosts send as fast as they can through six kills.
+
+    Feed and ledger then hold each acknowledged batch exactly once.
+    """
+    config, rng = config_of(), random.Random(9)
     senders = [Sender(host) for host in HOSTS]
     for _ in range(6):
         async with process(config) as child, aiohttp.ClientSession() as session:
             client, stop = Client(config, session), asyncio.Event()
             sending = [asyncio.create_task(sender.send(client, stop)) for sender in senders]
-            await asyncio.sleep(dice.uniform(0.1, 0.4))
+            await asyncio.sleep(rng.uniform(0.1, 0.4))
             child.kill()
             await asyncio.gather(*sending)
     async with process(config), aiohttp.ClientSession() as session:
@@ -58,7 +61,7 @@ async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
 
 
 async def check(client: Client, senders: list[Sender]) -> None:
-    """Feed and ledger against what the senders were told. A batch on its way at a death may be there once, unacknowledged."""
+    """Compare feed and ledger with the acknowledgements. A batch in flight at a kill may be there once without one."""
     seen: dict[str, int] = {}
     cursor, times = 0, []
     while entries := decode_feed(await feed(client, cursor)):

@@ -12,7 +12,7 @@ from playwright.async_api import Page, async_playwright, expect
 from tests.dashboards.peers import program
 
 AXE = Path(__file__).parent / "axe/node_modules/axe-core/axe.min.js"
-PATIENCE_MS = 120_000
+TIMEOUT_MS = 120_000
 DESKTOP = {"width": 1280, "height": 720}
 PHONE = {"width": 360, "height": 740}
 
@@ -21,10 +21,10 @@ PHONE = {"width": 360, "height": 740}
 async def browser(*, expected_errors: int = 0, **options: Any) -> AsyncIterator[Page]:
     """A tab. When the block ends, its log must hold exactly ``expected_errors`` errors."""
     binary, errors = program("chromium", "chromium-browser", "google-chrome"), []
-    expect.set_options(timeout=PATIENCE_MS)
+    expect.set_options(timeout=TIMEOUT_MS)
     async with async_playwright() as playwright, await playwright.chromium.launch(executable_path=binary) as chromium:
         page = await (await chromium.new_context(**options)).new_page()
-        page.context.set_default_timeout(PATIENCE_MS)
+        page.context.set_default_timeout(TIMEOUT_MS)
         page.on("console", lambda message: errors.append(message.text) if message.type == "error" else None)
         page.on("pageerror", lambda error: errors.append(str(error)))
         yield page

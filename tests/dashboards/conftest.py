@@ -12,20 +12,20 @@ import pytest
 from dashboards.config import ConsoleConfig
 from dashboards.console.app import run
 from tests.dashboards import samples
-from tests.dashboards.fake_engine import Fake, serving
+from tests.dashboards.fake_engine import FakeEngine, serving
 from tests.ports import free_port
 
 
 @dataclass
-class Running:
-    """A console that listens at ``url`` and asks ``fake``."""
+class RunningConsole:
+    """A console that listens at ``url`` and reads from ``fake``."""
 
     url: str
-    fake: Fake
+    fake: FakeEngine
 
 
 @contextlib.asynccontextmanager
-async def console(answers: dict[str, Any], **settings: Any) -> AsyncIterator[Running]:
+async def console(answers: dict[str, Any], **settings: Any) -> AsyncIterator[RunningConsole]:
     """Both, closed at the end."""
     async with serving(answers) as fake, asyncio.TaskGroup() as group:
         config = ConsoleConfig(port=free_port(), cfa=fake.url, **settings)
@@ -33,12 +33,12 @@ async def console(answers: dict[str, Any], **settings: Any) -> AsyncIterator[Run
         task = group.create_task(run(config, ready))
         await ready.wait()
         try:
-            yield Running(f"http://127.0.0.1:{config.port}", fake)
+            yield RunningConsole(f"http://127.0.0.1:{config.port}", fake)
         finally:
             task.cancel()
 
 
 @pytest.fixture
-def start() -> Callable[[str], AbstractAsyncContextManager[Running]]:
-    """What starts a console over a state of :mod:`samples` that is named, and stops it at the end of the block."""
+def start() -> Callable[[str], AbstractAsyncContextManager[RunningConsole]]:
+    """Provide a function that runs a console over a named state of :mod:`samples`."""
     return lambda name: console(samples.state(name))

@@ -18,7 +18,7 @@ Page = Callable[[], bytes]
 
 
 def router() -> Page:
-    """A router that answers more each time it is asked."""
+    """Return a router's page, whose counts grow with each call."""
     metrics = RouterMetrics(CollectorRegistry(), version="0")
 
     def page() -> bytes:
@@ -75,8 +75,8 @@ def collector() -> Page:
     return page
 
 
-def judgement() -> Page:
-    """The judgement: windows and matrix of a sample state by its own exporter."""
+def alarm_engine() -> Page:
+    """Return the alarm engine's page for a sample state, from its own exporter."""
     status = samples.state("zone_down")["status"]
     for row in status["availability"]:
         row["windows"]["30d"] = row["windows"]["6h"]

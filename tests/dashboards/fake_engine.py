@@ -14,7 +14,7 @@ from tests.dashboards import sample_locations, sample_services, samples
 
 
 @dataclass
-class Fake:
+class FakeEngine:
     """``answers`` is a state of :mod:`samples`; ``hang`` makes it accept and never answer. ``hang_on``: only at that path.
 
     A function in ``answers["history"]`` replaces the sample graphs.
@@ -24,12 +24,12 @@ class Fake:
     url: str = ""
     hang: bool = False
     hang_on: str = ""
-    asked: Counter[str] = field(default_factory=Counter)
+    requests: Counter[str] = field(default_factory=Counter)
     posted: list[tuple[str, Any]] = field(default_factory=list)
 
     async def handle(self, request: web.Request) -> web.Response:
         """Any request."""
-        self.asked[request.path] += 1
+        self.requests[request.path] += 1
         if self.hang or request.path == self.hang_on:
             await asyncio.sleep(60)
         if request.path == "/ready":
@@ -81,9 +81,9 @@ class Fake:
 
 
 @contextlib.asynccontextmanager
-async def serving(answers: dict[str, Any]) -> AsyncIterator[Fake]:
+async def serving(answers: dict[str, Any]) -> AsyncIterator[FakeEngine]:
     """A fake on a free port."""
-    fake = Fake(answers)
+    fake = FakeEngine(answers)
     app = web.Application()
     app.router.add_get("/{path:.*}", fake.handle)
     app.router.add_post("/{path:.*}", fake.record)

@@ -131,6 +131,6 @@ def history(query: Any, now: float) -> dict[str, Any]:
             "p50_ms": p50,
             "p99_ms": p99,
         }
-        spells = [{"start": now - ago - n, "end": now - ago if ago > 60 else None} for ago, n in outages.items()]
-        found[name] = dict.fromkeys(series, [None] * count) if name == "invoices" else series | {"incidents": spells}
+        spans = [{"start": now - ago - n, "end": now - ago if ago > 60 else None} for ago, n in outages.items()]
+        found[name] = dict.fromkeys(series, [None] * count) if name == "invoices" else series | {"incidents": spans}
     return {"start": start, "step": step, "services": found}

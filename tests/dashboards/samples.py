@@ -97,7 +97,7 @@ def targets(silent: str = "") -> list[dict[str, Any]]:
 
 
 def status(**changes: Any) -> dict[str, Any]:
-    """A well region, with changes."""
+    """Return the status of a healthy region, with changes."""
     base = {
         "at": NOW, "region": "local", "objective": 0.9999, "ready": True, "cells_answered": 72, "cells_expected": 72,
         "data_age_seconds": 0.6, "matrix": matrix(), "availability": availability(), "recused": [],
@@ -140,10 +140,10 @@ def operated() -> dict[str, Any]:
         {"at": NOW - 12, "event": "acknowledged", "severity": "page", "reason": "acknowledged", "by": "bob", "note": "looking"},
         {"at": NOW - 9, "event": "noted", "severity": "page", "reason": "note", "by": "bob", "note": "certificate <b>expired</b>"},
     ]  # fmt: skip
-    spell = {"opened_at": NOW - 90, "first_failure_at": NOW - 92, "paged_at": NOW - 89, "closed_at": NOW - 50, "closed_reason": "recovered"}  # fmt: skip
+    times = {"opened_at": NOW - 90, "first_failure_at": NOW - 92, "paged_at": NOW - 89, "closed_at": NOW - 50, "closed_reason": "recovered"}  # fmt: skip
     return incident(
         id="i-20251124-155830-endpoint-fips", scope={"endpoint": "fips"}, acknowledged_by="bob", acknowledged_at=NOW - 12,
-        earlier=[spell], children=["i-20251124-155900-zone-az2-endpoint-fips"], timeline=lines, finding="gray_failure",
+        earlier=[times], children=["i-20251124-155900-zone-az2-endpoint-fips"], timeline=lines, finding="gray_failure",
     )  # fmt: skip
 
 

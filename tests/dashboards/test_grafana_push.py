@@ -58,7 +58,7 @@ async def test_a_folder_keeps_its_dashboards_under_another_title(tmp_path: Path)
         assert fake.dashboards["fivenines-region-now"]["meta"]["folderUid"] == "by-hand"
 
 
-async def test_a_wrong_token_names_the_file_to_mend(tmp_path: Path) -> None:
+async def test_a_wrong_token_names_the_file_to_fix(tmp_path: Path) -> None:
     """And the token itself is in no message."""
     async with grafana() as fake:
         with pytest.raises(pusher.GrafanaRefused, match=r"grafana\.token_file") as refusal:
@@ -69,16 +69,16 @@ async def test_a_wrong_token_names_the_file_to_mend(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("status", "kind"), [(403, pusher.GrafanaRefused), (400, pusher.GrafanaRefused), (412, pusher.GrafanaRefused), (503, pusher.GrafanaUnreachable)]
 )  # fmt: skip
-async def test_every_no_is_a_typed_error(tmp_path: Path, status: int, kind: type[Exception]) -> None:
-    """A refusal and an outage are told apart."""
+async def test_a_rejection_and_an_outage_are_different_errors(
+    tmp_path: Path, status: int, kind: type[Exception]
+) -> None:
     async with grafana() as fake:
         fake.fail = status
         with pytest.raises(kind):
             await push(config(fake, tmp_path))
 
 
-async def test_a_hanging_grafana_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The push ends within its patience."""
+async def test_a_push_to_a_hanging_grafana_times_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pusher, "TIMEOUT_SECONDS", 0.2)
     async with grafana() as fake:
         fake.hang = True
@@ -87,15 +87,14 @@ async def test_a_hanging_grafana_is_given_up(tmp_path: Path, monkeypatch: pytest
 
 
 @pytest.mark.parametrize("url", ["http://127.0.0.1:1", "ftp://127.0.0.1", "127.0.0.1:3000"])
-def test_a_wrong_address_is_said(url: str) -> None:
+def test_a_wrong_address_is_reported(url: str) -> None:
     """Nothing listens, or it is no address at all."""
     with pytest.raises(pusher.GrafanaError, match=r"grafana\.url"):
         pusher.push(GrafanaConfig(url=url))
 
 
 @pytest.mark.parametrize("text", [None, "", " \n"])
-def test_an_unreadable_or_empty_token_is_said(tmp_path: Path, text: str | None) -> None:
-    """Before anything is asked of Grafana."""
+def test_an_unreadable_or_empty_token_is_reported_before_any_request(tmp_path: Path, text: str | None) -> None:
     path = tmp_path / "token"
     if text is not None:
         path.write_text(text)

@@ -12,7 +12,7 @@ from botocore.credentials import Credentials
 
 from tests.dynamodb_compatibility.corpus import Call
 
-PATIENCE_SECONDS = 60
+TIMEOUT_SECONDS = 60
 MAX_PAGES = 50
 
 
@@ -42,7 +42,7 @@ class Client:
         request = AWSRequest("POST", f"{self.url}/", headers, json.dumps(parameters).encode())
         SigV4Auth(Credentials(self.key, self.secret), "dynamodb", self.region).add_auth(request)
         response = urllib3.request(
-            "POST", request.url, body=request.data, headers=dict(request.headers), timeout=PATIENCE_SECONDS
+            "POST", request.url, body=request.data, headers=dict(request.headers), timeout=TIMEOUT_SECONDS
         )
         if response.status not in (200, 400):
             return {"error": f"HTTP {response.status}"}
@@ -66,7 +66,7 @@ class Client:
         return {"Pages": pages}
 
     def _settle(self, name: str) -> None:
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while table := self._send("DescribeTable", {"TableName": name}).get("Table"):
             indexes = table.get("GlobalSecondaryIndexes", [])
             if {table["TableStatus"], *(index["IndexStatus"] for index in indexes)} == {"ACTIVE"}:

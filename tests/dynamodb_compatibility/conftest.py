@@ -19,7 +19,7 @@ from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo.wiring import store_config
 from tests.cluster.small_region import STEADY
 from tests.dashboards.peers import missing, program
-from tests.dynamodb_compatibility.client import PATIENCE_SECONDS, Client
+from tests.dynamodb_compatibility.client import TIMEOUT_SECONDS, Client
 from tests.ports import free_port
 from tests.processes import running
 from tests.s3_server import s3_server
@@ -29,7 +29,7 @@ PORTS = {"http_port": 18000, "https_port": 18443, "transport_port": 17000, "admi
 
 
 def wait_for(url: str, log: Path) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < deadline:
         with contextlib.suppress(urllib3.exceptions.HTTPError):
             if urllib3.request("GET", url, timeout=5, retries=False).status == 200:

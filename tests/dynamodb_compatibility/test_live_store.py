@@ -33,14 +33,13 @@ def run(environment, cluster_folder):
     return printed
 
 
-def test_the_example_of_the_manual(run):
-    """The first example of docs/dynamodb/store.md prints what its last line says."""
+def test_the_example_of_the_manual_prints_its_documented_output(run):
     page = PAGE.with_name("store.md").read_text(encoding="utf-8")
     example = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[0]
     assert run("bash", "-ec", example)[-1] == example.splitlines()[-1].removeprefix("# ")
 
 
-def test_boto3(run):
+def test_a_boto3_program_runs_unchanged(run):
     """Concurrent payments never overdraw, and an index that is added later holds them all."""
     assert run(sys.executable, PROGRAMS / "bank_boto3.py") == [
         "payments: declined declined paid paid paid",
@@ -49,13 +48,13 @@ def test_boto3(run):
     ]
 
 
-def test_the_aws_cli(run):
+def test_an_aws_cli_script_runs_unchanged(run):
     """A script deploys a table, uses it, and can delete it only after it lifts the protection."""
     printed = run("bash", PROGRAMS / "tickets_cli.sh")
     assert printed == ["expires", "support", "login", "printer", "ValidationException", "False", "tickets"]
 
 
-def test_pynamodb(run):
+def test_a_pynamodb_program_runs_unchanged(run):
     """Models create their tables, a cancelled transaction changes nothing, and indexes follow a committed one."""
     if find_spec("pynamodb") is None:
         missing("PynamoDB is not installed: pip install -r requirements/dev.txt")
@@ -68,7 +67,7 @@ def test_pynamodb(run):
     ]
 
 
-def test_dynamoose(node, run):
+def test_a_dynamoose_program_runs_unchanged(node, run):
     """Dynamoose brings a table with items up to a new schema, and only the expired item disappears."""
     assert run(node, PROGRAMS / "shop_dynamoose.mjs") == [
         "c3: TransactionCanceledException",

@@ -58,7 +58,7 @@ class RunningStack:
             raise
 
     def endpoints(self) -> dict[str, Any]:
-        """What `fivenines endpoints --json` says; asked once, since it does not change."""
+        """Return the output of `fivenines endpoints --json`, which is cached because it does not change."""
         if not self.listed:
             self.listed.update(self.json("endpoints", "--json"))
         return self.listed

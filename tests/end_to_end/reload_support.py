@@ -57,7 +57,7 @@ class Setup:
                 process.terminate()
 
     def reload(self, status: int, **changes: Any) -> dict[str, Any]:
-        """What the first process says of the changed file."""
+        """Return the first process's response to the changed file."""
         self.write(**changes)
         done = CliRunner().invoke(app, ["config", "reload", "--json", "--config", str(self.file)])
         assert done.exit_code == status, done.output
@@ -78,5 +78,5 @@ def failures(setup: Setup, service: str) -> int:
     return sum(row["month"]["bad"] for row in rows if row["scope"] == {"service": service})
 
 
-def told(hook: Site, notify: str) -> list[dict[str, Any]]:
+def notifications(hook: Site, notify: str) -> list[dict[str, Any]]:
     return [body["incident"] for _, body in hook.posts if body["notify"] == notify]

@@ -39,7 +39,7 @@ def test_it_gets_ready_and_says_what_to_do_next(stack: Any) -> None:
 
 
 def test_every_cell_of_the_matrix_has_answered(stack: Any) -> None:
-    """3 zones × 4 endpoints × 3 operations × 2 connections; of the operations that are asked now and then, some; none of them bad."""
+    """There are 3 zones × 4 endpoints × 3 operations × 2 connections, and some rarer operations. None has failed."""
 
     def matrix() -> list[dict[str, Any]]:
         return stack.json("status", "--json")["matrix"]
@@ -55,7 +55,7 @@ def test_every_cell_of_the_matrix_has_answered(stack: Any) -> None:
     assert {cell[2] for cell in cells} <= {*FREQUENT_OPERATIONS, "query", "batch", "control", "check"}
 
 
-def test_a_second_stack_says_what_is_in_the_way(stack: Any, tmp_path: Path) -> None:
+def test_a_second_stack_names_the_conflict(stack: Any, tmp_path: Path) -> None:
     """In the same folder it names the running one; in another folder the taken addresses."""
     same = stack.command("up", "--quiet")
     assert same.returncode == 2
@@ -162,8 +162,7 @@ def refused(url: str) -> dict[str, float]:
     return found
 
 
-def test_an_unsigned_request_and_a_huge_body_get_a_4xx_and_a_count(stack: Any) -> None:
-    """The store refuses politely, counts, and goes on."""
+def test_an_unsigned_request_and_a_huge_body_get_a_4xx_and_are_counted(stack: Any) -> None:
     url = stack.endpoints()["endpoints"][0]["url"]
     headers = {"X-Amz-Target": "DynamoDB_20120810.ListTables", "Content-Type": "application/x-amz-json-1.0"}
     before = refused(url)

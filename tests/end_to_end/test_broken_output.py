@@ -19,7 +19,7 @@ from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments")]
 
-PATIENCE_SECONDS = 120
+TIMEOUT_SECONDS = 120
 NOISY_CHECK = """
 import secrets
 
@@ -55,7 +55,7 @@ def broken_output(kind):
 
 
 def wait_until(condition, process):
-    deadline = time.monotonic() + PATIENCE_SECONDS
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while not condition():
         assert time.monotonic() < deadline
         with pytest.raises(subprocess.TimeoutExpired):

@@ -108,7 +108,7 @@ def test_an_endpoint_that_no_request_gets_through_is_named(stack: Any, text: str
 
 
 @pytest.mark.proof(part="stack")
-def test_what_heals_itself_wakes_nobody(stack: Any) -> None:
-    """A leader's crash, throttling of a hot partition and a sick canary host page nobody; the sick host is reported as sick."""
+def test_transient_faults_page_nobody(stack: Any) -> None:
+    """They are a leader's crash, a throttled partition and a faulty canary host, which is reported as such."""
     verdict = stack.drill("nobody", NOBODY)
     assert verdict["passed"], (verdict["reason"], verdict["progress"])

@@ -41,7 +41,7 @@ def shop(deployed: Path) -> Iterator[str]:
             server.shutdown()
 
 
-def test_the_documented_pipeline_takes_a_bad_version_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_documented_pipeline_rolls_back_a_bad_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the bake time is shortened; forty checks bring the evidence in seconds."""
     monkeypatch.setenv("FIVENINES_VERSION", "build-7")
     monkeypatch.setenv("PATH", str(Path(FIVENINES).parent), prepend=os.pathsep)
@@ -63,12 +63,12 @@ def test_the_documented_pipeline_takes_a_bad_version_back(tmp_path: Path, monkey
     ):
         assert run("fivenines gate --version 1.1")[0] == 3
         assert run("fivenines gate --version 1.0 --bake 5s --wait 3m")[0] == 0
-        status, said = run(f"OLD=1.0 NEW=1.1+bad\n{snippet}")
-        assert (status, deployed.read_text(), said.partition(":")[0]) == (1, "1.0", "ROLL BACK shop 1.1+bad")
-        status, said = run("fivenines gate --version 1.1+bad --json")
-        assert (status, json.loads(said)["decision"]) == (1, "roll_back")
-        status, said = run(f"OLD=1.0 NEW=1.2\n{snippet}")
-        assert (status, deployed.read_text(), said.partition(":")[0]) == (0, "1.2", "PROMOTE shop 1.2")
+        status, output = run(f"OLD=1.0 NEW=1.1+bad\n{snippet}")
+        assert (status, deployed.read_text(), output.partition(":")[0]) == (1, "1.0", "ROLL BACK shop 1.1+bad")
+        status, output = run("fivenines gate --version 1.1+bad --json")
+        assert (status, json.loads(output)["decision"]) == (1, "roll_back")
+        status, output = run(f"OLD=1.0 NEW=1.2\n{snippet}")
+        assert (status, deployed.read_text(), output.partition(":")[0]) == (0, "1.2", "PROMOTE shop 1.2")
 
         config = yaml.safe_load((tmp_path / "fivenines.yaml").read_text())
         ports = [config[part]["port"] for part in ("collector", "cfa", "console")]

@@ -9,7 +9,7 @@ from urllib.request import urlopen
 import pytest
 import yaml
 
-from tests.end_to_end.reload_support import FIVENINES, told, until
+from tests.end_to_end.reload_support import FIVENINES, notifications, until
 from tests.ports import free_port
 from tests.site import site
 
@@ -101,14 +101,14 @@ def test_a_joined_canary_outlives_either_machine(tmp_path):
         first.crash()
         second.run("locations", "add", "later")
         shop.status = 500
-        until(lambda: any("shop" in incident["title"] for incident in told(hook, "trigger")))
+        until(lambda: any("shop" in incident["title"] for incident in notifications(hook, "trigger")))
 
         first.start()
         until(lambda: first.states().get("later") == "waiting")
         until(first.has_copied)
         second.crash()
         shop.status = 200
-        until(lambda: any("shop" in incident["title"] for incident in told(hook, "resolve")))
+        until(lambda: any("shop" in incident["title"] for incident in notifications(hook, "resolve")))
 
         second.start()
         until(lambda: second.states().get("far") == "ok")

@@ -6,7 +6,7 @@ import pytest
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="stack", ci=True)]
 
-SHAKEN = """
+POWER_OFF_SCENARIO = """
 name: shaken
 about: A shorter and faster power-off-random.
 lasts: 45s
@@ -18,7 +18,7 @@ expect: {incident: any, durable: true, whole: true, whole_within: 2m}
 
 def test_random_power_offs_lose_no_acknowledged_write(stack: Any) -> None:
     """Whatever zone or nodes fall, too soon or not: what was acknowledged is there, reads have an order, groups are whole."""
-    verdict = stack.drill("shaken", SHAKEN)
+    verdict = stack.drill("shaken", POWER_OFF_SCENARIO)
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
     found = verdict["durability"]
     assert found["power_offs"] >= 3

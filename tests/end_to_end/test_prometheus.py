@@ -22,7 +22,7 @@ from tests.ports import free_port
 from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.peer("prometheus")]
-PATIENCE_SECONDS = 150.0
+TIMEOUT_SECONDS = 150.0
 MAY_BE_ABSENT = {
     "canary_unobserved_probes_total",
     "cfa_heartbeat_age_seconds",
@@ -45,7 +45,7 @@ OF_LOCATIONS = {
 
 async def until(url: str, read: Callable[[Reader], object], wanted: object, service: str = "store") -> None:
     """Wait until the boards show what is wanted: Prometheus scrapes in real time."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while (found := read(Reader(url, time.time(), service))) != wanted and time.monotonic() < deadline:
         await asyncio.sleep(1)
     assert found == wanted, str(found)
@@ -116,7 +116,7 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
 
 
 @pytest.mark.slow
-async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path) -> None:
+async def test_nothing_is_green_while_no_canary_reports(tmp_path: Path) -> None:
     """Before the canary starts and after it dies, no board says "OK", "0 pages" or "100 % in the last five minutes"."""
     collector, cfa = free_port(), free_port()
     targets = [ScrapeTarget(job="cfa", component="cfa", address=f"127.0.0.1:{cfa}")]

@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from tests.end_to_end.reload_support import FIVENINES, Setup, failures, told, until
+from tests.end_to_end.reload_support import FIVENINES, Setup, failures, notifications, until
 from tests.ports import free_port
 from tests.site import site
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.end_to_end
 
 
 @pytest.mark.slow
-def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path: Path) -> None:
+def test_an_invalid_configuration_is_rejected_by_name_and_the_old_settings_stay(tmp_path: Path) -> None:
     with site() as shop, site() as blog:
         setup = Setup(tmp_path, services={"shop": shop.url()}, notify=[{"webhook": shop.url()}])
         both, twice = {"shop": shop.url(), "blog": blog.url()}, free_port()
@@ -75,8 +75,8 @@ def test_up_follows_the_file_and_its_mistakes_are_tickets(tmp_path: Path) -> Non
             setup.write(services={"shop": shop.url(), "blog": blog.url()})
             until(lambda: blog.asked)
             setup.write(cfa={"prot": 1})
-            until(lambda: told(hook, "ticket"))
-            assert f"{setup.file}:" in told(hook, "ticket")[0]["summary"]
+            until(lambda: notifications(hook, "ticket"))
+            assert f"{setup.file}:" in notifications(hook, "ticket")[0]["summary"]
             listed = CliRunner().invoke(app, ["incidents", "--config", str(setup.file)])
             assert "using the settings that are running" in listed.output
             assert "reload_rejected" in listed.output, "the commands still reach the running engine"
@@ -97,8 +97,14 @@ def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
 @pytest.mark.parametrize("nohup", [[], ["nohup"]])
 def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: list[str]) -> None:
     setup, (window, terminal) = Setup(tmp_path), os.openpty()
-    hears = "import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL)"  # the tests may run under nohup themselves
-    login = (sys.executable, "-c", f"{hears}; import os, sys; os.login_tty(0); os.execvp(sys.argv[1], sys.argv[1:])")
+    reset_sighup = (
+        "import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL)"  # the tests may run under nohup themselves
+    )
+    login = (
+        sys.executable,
+        "-c",
+        f"{reset_sighup}; import os, sys; os.login_tty(0); os.execvp(sys.argv[1], sys.argv[1:])",
+    )
     with setup.running(*login, *nohup, FIVENINES, "collector", "run", stdin=terminal) as process:
         setup.write(collector={"prot": 1})
         process.send_signal(signal.SIGHUP)
@@ -120,7 +126,7 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
         setup = Setup(tmp_path, services=first, notify=[{"webhook": hook.url()}])
         with setup.running(FIVENINES, "up"):
             shop.status = 500
-            until(lambda: told(hook, "trigger"))
+            until(lambda: notifications(hook, "trigger"))
             before = failures(setup, "shop")
             setup.settings["notify"].append({"webhook": new_hook.url()})
             more = first | {"blog": {"checks": blog.url(), "objective": "99.9 %", "slow": "2000 ms"}}
@@ -129,12 +135,12 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
             assert failures(setup, "shop") >= before
             until(lambda: blog.asked >= 4 and failures(setup, "shop") > before)
             between = failures(setup, "shop")
-            (page,) = told(hook, "trigger")
-            assert told(hook, "resolve") == []
+            (page,) = notifications(hook, "trigger")
+            assert notifications(hook, "resolve") == []
 
             setup.reload(0, services={"wiki": wiki.url(), "blog": blog.url()})
-            until(lambda: told(hook, "resolve"))
-            assert [(one["id"], one["closed_reason"]) for one in told(hook, "resolve")] == [
+            until(lambda: notifications(hook, "resolve"))
+            assert [(one["id"], one["closed_reason"]) for one in notifications(hook, "resolve")] == [
                 (page["id"], "no_longer_watched")
             ]
             status = json.loads(setup.get("cfa", "/v1/status"))
@@ -142,5 +148,9 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
             assert failures(setup, "shop") >= between > before > 0
 
             blog.status = 500
-            until(lambda: all(any("blog" in one["summary"] for one in told(it, "trigger")) for it in (hook, new_hook)))
-            assert len(told(hook, "trigger")) == 2
+            until(
+                lambda: all(
+                    any("blog" in one["summary"] for one in notifications(it, "trigger")) for it in (hook, new_hook)
+                )
+            )
+            assert len(notifications(hook, "trigger")) == 2

@@ -12,7 +12,7 @@ import pytest
 
 from tests.collector.receivers import real
 from tests.dashboards.peers import prometheus
-from tests.end_to_end.polling import _asked, _counted
+from tests.end_to_end.polling import _counted, _query
 from tests.ports import free_port
 from tests.site import site
 
@@ -75,7 +75,7 @@ async def test_the_ledger_equals_what_was_served_and_a_failing_route_pages(up: A
                     while len(await store.held("shop_requests_total", 600)) <= len(ROUTES):
                         await asyncio.sleep(1)
                     arrived = time.time()
-                    while not any(t["up"] and t["at"] > arrived for t in _asked(tmp_path, config, "/v1/targets")):
+                    while not any(t["up"] and t["at"] > arrived for t in _query(tmp_path, config, "/v1/targets")):
                         await asyncio.sleep(1)
                     for _ in range(15):
                         shop.serve()

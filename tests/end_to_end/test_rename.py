@@ -6,14 +6,14 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from tests.end_to_end.reload_support import FIVENINES, Setup, failures, told, until
+from tests.end_to_end.reload_support import FIVENINES, Setup, failures, notifications, until
 from tests.site import site
 
 pytestmark = pytest.mark.end_to_end
 
 
 @pytest.mark.slow
-def test_a_rename_by_reload_and_a_restart_without_was(tmp_path):
+def test_a_service_is_renamed_by_a_reload_and_restarted_without_was(tmp_path):
     with site() as shop, site() as hook:
         service = {"url": shop.url(), "every": "500ms", "notify": {"webhook": hook.url()}}
         setup = Setup(tmp_path, services={"shop": service})
@@ -28,8 +28,8 @@ def test_a_rename_by_reload_and_a_restart_without_was(tmp_path):
 
         with setup.running(FIVENINES, "up"):
             shop.status = 500
-            until(lambda: told(hook, "trigger"))
-            page = told(hook, "trigger")[0]["id"]
+            until(lambda: notifications(hook, "trigger"))
+            page = notifications(hook, "trigger")[0]["id"]
             command("incidents", "ack", page, "--by", "ada")
             before = failures(setup, "shop")
             command("silence", "add", "--scope", "service=shop", "--severity", "watch", "--for", "1h", "--by", "ada")
@@ -49,7 +49,7 @@ def test_a_rename_by_reload_and_a_restart_without_was(tmp_path):
             assert [row["name"] for row in summary()["services"]] == ["market"]
             assert setup.get("console", "/status/badges/shop/state.svg").count("market")
             shop.status = 200
-            until(lambda: told(hook, "resolve"))
+            until(lambda: notifications(hook, "resolve"))
         assert [(body["notify"], body["incident"]["id"]) for _, body in hook.posts if body["notify"] != "update"] == [
             ("trigger", page),
             ("resolve", page),

@@ -147,7 +147,7 @@ async def store(tmp_path):
             await process.wait()
 
 
-async def test_up_and_back_down_under_traffic(store, old):
+async def test_upgrade_and_downgrade_work_under_traffic(store, old):
     """Both versions hand over without a failed request, none fails later than one lease after a leader dies, and no write is lost."""
     await asyncio.gather(*(store.start(zone, old) for zone in store.zones))
     await asyncio.sleep(CONFIG.timing.lease_seconds)

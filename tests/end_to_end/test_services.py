@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from prometheus_client import CollectorRegistry, Counter, start_http_server
 
-from tests.end_to_end.polling import _asked, _counted, eventually
+from tests.end_to_end.polling import _counted, _query, eventually
 from tests.ports import free_port
 from tests.site import Site, site
 
@@ -42,8 +42,8 @@ def folder(tmp_path: Path, shop: Site, hook: Site) -> Path:
     return tmp_path
 
 
-def told(hook: Site, status: str) -> float:
-    """When the first notice came that an incident is ``firing`` or ``resolved``."""
+def observed(hook: Site, status: str) -> float:
+    """Return when the first notification with this status, ``firing`` or ``resolved``, arrived."""
     found = eventually(lambda: [at for at, notice in hook.posts if notice["status"] == status], lambda: hook.posts)
     return float(found[0])
 
@@ -52,17 +52,17 @@ def told(hook: Site, status: str) -> float:
 def test_a_service_that_fails_is_paged_within_seconds_and_resolved(
     up: Any, shop: Site, hook: Site, folder: Path
 ) -> None:
-    """All well; HTTP 500 pages; 200 resolves; whoever asks is answered; and the next life knows it all."""
+    """HTTP 500 pages and 200 resolves. The API responds throughout, and a restart keeps the history."""
     running = up(folder)
     assert "Watching  shop" in running.greeting
     eventually(lambda: "All healthy" in running.command("status").stdout, lambda: running.command("status").stdout)
     shop.status = 500
-    paged_at = told(hook, "firing")
+    paged_at = observed(hook, "firing")
     assert shop.failed_at is not None
     assert paged_at - shop.failed_at < 20  # 4 s on a machine that is not busy; 22 s if only the plan asked
     assert running.command("status").returncode == 1
     shop.status = 200
-    told(hook, "resolved")
+    observed(hook, "resolved")
     week = datetime.now(UTC).strftime("%G-W%V")
     assert running.command("report", "--week", week, "--out", "out").returncode == 0
     assert running.stop(signal.SIGTERM) == 0
@@ -80,12 +80,11 @@ def test_a_service_that_is_down_from_the_start_is_paged(up: Any, shop: Site, hoo
     """The watching starts during an outage, too."""
     shop.status = 503
     up(folder)
-    told(hook, "firing")
+    observed(hook, "firing")
 
 
 @pytest.mark.slow
-def test_what_is_in_the_way_is_named_before_anything_starts(folder: Path) -> None:
-    """A taken port, with the part that needs it."""
+def test_a_taken_port_is_named_before_anything_starts(folder: Path) -> None:
     port = json.loads((folder / "fivenines.yaml").read_text(encoding="utf-8"))["console"]["port"]
     command = [str(Path(sys.executable).parent / "fivenines"), "up"]
     with socket.create_server(("127.0.0.1", port)):
@@ -96,8 +95,8 @@ def test_what_is_in_the_way_is_named_before_anything_starts(folder: Path) -> Non
 
 
 @pytest.mark.slow
-def test_a_service_can_be_known_by_its_own_counters_alone(up: Any, folder: Path) -> None:
-    """No check asks it: what its page counts is in the ledger, by route and with its failures."""
+def test_a_service_can_be_monitored_by_its_counters_alone(up: Any, folder: Path) -> None:
+    """It has no check. Its counts are in the ledger, by route and with their failures."""
     registry = CollectorRegistry()
     requests = Counter("shop_requests", "requests", ["route", "code"], registry=registry)
     requests.labels("/checkout", "200").inc(1000)
@@ -109,11 +108,11 @@ def test_a_service_can_be_known_by_its_own_counters_alone(up: Any, folder: Path)
     (folder / "fivenines.yaml").write_text(json.dumps(written), encoding="utf-8")
     try:
         running = up(folder)
-        eventually(lambda: _asked(folder, written, "/v1/targets"), lambda: running.greeting)
+        eventually(lambda: _query(folder, written, "/v1/targets"), lambda: running.greeting)
         requests.labels("/checkout", "200").inc(7)
         requests.labels("/search", "500").inc(2)
-        told = eventually(lambda: _counted(folder, written, 9), lambda: _asked(folder, written, "/v1/feed?after=0"))
-        assert told == {"shop/checkout": {"success": 7}, "shop/search": {"server_fault": 2}}
+        observed = eventually(lambda: _counted(folder, written, 9), lambda: _query(folder, written, "/v1/feed?after=0"))
+        assert observed == {"shop/checkout": {"success": 7}, "shop/search": {"server_fault": 2}}
         assert running.command("config", "check", "--ask").returncode == 0
         assert running.stop(signal.SIGTERM) == 0
     finally:

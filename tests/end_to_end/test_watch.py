@@ -15,7 +15,7 @@ from tests.site import Site, site
 
 pytestmark = pytest.mark.end_to_end
 KEY = "9aa3d95b3bc440fa88ea12eaa4456161"
-PATIENCE_SECONDS = 180.0
+TIMEOUT_SECONDS = 180.0
 """Long enough for any machine; how fast it is, the test prints."""
 
 
@@ -26,7 +26,7 @@ def first_page(hook: Site) -> tuple[float, dict[str, Any]]:
         return next((one for one in hook.posts if one[1]["notify"] == "trigger"), None)
 
     with hook.posted:
-        found = hook.posted.wait_for(page, PATIENCE_SECONDS)
+        found = hook.posted.wait_for(page, TIMEOUT_SECONDS)
     assert found is not None, f"no page came: {hook.posts}"
     return found
 
@@ -34,8 +34,8 @@ def first_page(hook: Site) -> tuple[float, dict[str, Any]]:
 def test_a_watched_service_that_begins_to_fail_pages(tmp_path: Path) -> None:
     with site() as shop, site() as hook:
         url, webhook = shop.url(f"/{KEY}/health"), hook.url(f"/{KEY}")
-        with watching(tmp_path, url, "--name", "shop", "--notify", f"webhook:{webhook}") as said:
-            assert "status 200" in said
+        with watching(tmp_path, url, "--name", "shop", "--notify", f"webhook:{webhook}") as output:
+            assert "status 200" in output
             assert hook.posts == []
             shop.status = 500
             at, page = first_page(hook)
@@ -46,7 +46,7 @@ def test_a_watched_service_that_begins_to_fail_pages(tmp_path: Path) -> None:
     example = page["incident"]["examples"][0]
     assert (example["body"], example["detail"]) == ("hello", "status 500, expected 200")
     assert "server" in example["headers"]
-    assert KEY not in f"{said}{page}{(tmp_path / '.fivenines/logs/fivenines.log').read_text()}"
+    assert KEY not in f"{output}{page}{(tmp_path / '.fivenines/logs/fivenines.log').read_text()}"
     assert "shop" in page["commonAnnotations"]["description"].splitlines()[0]
 
 
@@ -61,13 +61,13 @@ def ready(folder: Path) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-def test_what_has_never_answered_is_paged_and_nothing_calls_it_well(tmp_path: Path) -> None:
-    """Beside a service that is well, one that is down since before it was watched."""
+def test_a_service_that_has_never_responded_pages_and_is_never_shown_as_healthy(tmp_path: Path) -> None:
+    """Another service is healthy meanwhile."""
     nobody = f"http://127.0.0.1:{free_port()}/"
     with site() as shop, site() as hook:
         arguments = (shop.url("/health"), nobody, "--anyway", "--notify", f"webhook:{hook.url()}")
-        with watching(tmp_path, *arguments) as said:
-            assert "connect_refused" in said
+        with watching(tmp_path, *arguments) as output:
+            assert "connect_refused" in output
             _, page = first_page(hook)
             assert page["incident"]["reasons"].keys() == {"connect_refused"}
             status = subprocess.run(

@@ -26,15 +26,15 @@ def watching(folder: Path, *arguments: str) -> Iterator[str]:
         process = subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=errors, text=True)
     assert process.stdout is not None
     try:
-        said = ""
+        output = ""
         for line in process.stdout:
-            said += line
+            output += line
             if "Stop" in line:
                 break
         else:
-            pytest.fail(f"it did not start:\n{said}{(folder / 'errors').read_text()}")
-        assert f"http://127.0.0.1:{ports['console']['port']}" in said
-        yield said
+            pytest.fail(f"it did not start:\n{output}{(folder / 'errors').read_text()}")
+        assert f"http://127.0.0.1:{ports['console']['port']}" in output
+        yield output
     finally:
         process.send_signal(signal.SIGINT)
         process.wait(60)

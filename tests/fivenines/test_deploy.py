@@ -64,7 +64,7 @@ LINES = dict(command_lines())
 
 
 @pytest.mark.parametrize("where", sorted(LINES))
-def test_every_command_line_is_one_of_ours(where: str) -> None:
+def test_every_documented_command_line_is_valid(where: str) -> None:
     """The command and its options exist, and its zone is one of the configuration."""
     arguments = LINES[where]
     done = CliRunner().invoke(app, [*arguments, "--help"])
@@ -104,7 +104,7 @@ def test_systemd_finds_the_unit_well_formed(unit: Path, tmp_path: Path) -> None:
     assert complaints == []
 
 
-def test_what_the_image_copies_is_there() -> None:
+def test_the_files_that_the_image_copies_exist() -> None:
     for line in (DEPLOY / "Dockerfile").read_text().splitlines():
         if line.startswith("COPY"):
             for source in shlex.split(line)[1:-1]:
@@ -112,7 +112,7 @@ def test_what_the_image_copies_is_there() -> None:
 
 
 @pytest.mark.parametrize("file", COMPOSE_FILES, ids=lambda path: path.parent.name)
-def test_what_compose_builds_and_mounts_is_there(file: Path) -> None:
+def test_the_files_that_compose_builds_and_mounts_exist(file: Path) -> None:
     """Only secrets are for the user to make."""
     compose = yaml.safe_load(file.read_text())
     for service in compose["services"].values():
@@ -195,7 +195,7 @@ def test_the_canaries_of_the_examples_find_each_other() -> None:
 
 
 @pytest.mark.peer("promtool")
-def test_prometheus_takes_its_configuration() -> None:
+def test_prometheus_accepts_its_configuration() -> None:
     done = subprocess.run(
         [program("promtool"), "check", "config", "--syntax-only", str(DEPLOY / "prometheus.yml")],
         capture_output=True, text=True, timeout=30, check=False,
@@ -218,7 +218,7 @@ def test_the_documented_commands_make_every_secret_of_the_example() -> None:
 
 
 @pytest.mark.slow
-def test_compose_holds_against_its_schema() -> None:
+def test_compose_passes_its_schema() -> None:
     """The Compose Specification, as check-jsonschema ships it; a misspelt key would be noticed."""
     import jsonschema
     from check_jsonschema.builtin_schemas import get_builtin_schema
@@ -231,7 +231,7 @@ def test_compose_holds_against_its_schema() -> None:
 
 
 @pytest.mark.slow
-def test_kubernetes_holds_against_its_schemas() -> None:
+def test_kubernetes_passes_its_schemas() -> None:
     """Strictly: a misspelt key would be noticed."""
     from kubernetes_validate import ValidationError, validate
 

@@ -88,21 +88,23 @@ def test_there_are_examples() -> None:
 def test_the_annotated_configuration_names_every_setting() -> None:
     """fivenines.yaml is the reference: a setting that is not there is documented nowhere."""
 
-    def missing(said: Any, known: Any, where: str) -> list[str]:
+    def missing(documented: Any, known: Any, where: str) -> list[str]:
         if not isinstance(known, dict):
             return []
-        here = [f"{where}{key}" for key in known if key not in said]
-        return here + [one for key in known if key in said for one in missing(said[key], known[key], f"{where}{key}.")]
+        here = [f"{where}{key}" for key in known if key not in documented]
+        return here + [
+            one for key in known if key in documented for one in missing(documented[key], known[key], f"{where}{key}.")
+        ]
 
-    said = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
+    documented = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
     derived = {"joined_locations": True, "unfilled": True, "collector": {"renamed"}, "console": {"renamed"}}
-    assert missing(said, Config().model_dump(mode="json", exclude=derived), "") == []
+    assert missing(documented, Config().model_dump(mode="json", exclude=derived), "") == []
 
 
 def test_every_metric_is_documented() -> None:
     """Whatever the code gives to the Prometheus library by name is on a page."""
     pages = "".join(page.read_text(encoding="utf-8") for page in PAGES)
-    code = "".join(path.read_text(encoding="utf-8") for room in PACKAGES for path in (ROOT / room).rglob("*.py"))
+    code = "".join(path.read_text(encoding="utf-8") for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
     names = re.findall(
         r"(?:Counter|Gauge|Histogram|Summary|MetricFamily|gauge|counter|quantiles)\(\s*\"([a-z]+_[a-z_]+)\"", code
     )
@@ -113,7 +115,7 @@ def test_every_metric_is_documented() -> None:
 def test_code_names_only_pages_that_exist() -> None:
     """Comments, messages and deployment files that send a reader to ``docs/``."""
     missing = set()
-    for path in (path for room in CODE for path in (ROOT / room).rglob("*") if path.suffix in (".py", ".yaml", ".service", ".md")):  # fmt: skip
+    for path in (path for package in CODE for path in (ROOT / package).rglob("*") if path.suffix in (".py", ".yaml", ".service", ".md")):  # fmt: skip
         if "node_modules" in path.parts:
             continue
         for page in re.findall(r"docs/[\w/.-]+\.md", path.read_text(encoding="utf-8")):
@@ -125,7 +127,7 @@ def test_code_names_only_pages_that_exist() -> None:
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_every_file_that_a_page_names_exists(page: Path) -> None:
     """Files and folders of the source, as a reader would open them."""
-    rooms = "|".join(CODE)
-    named = re.findall(rf"`((?:{rooms})/[\w/.-]*\w/?)`", page.read_text(encoding="utf-8"))
+    folders = "|".join(CODE)
+    named = re.findall(rf"`((?:{folders})/[\w/.-]*\w/?)`", page.read_text(encoding="utf-8"))
     made = {"deploy/secrets", "benchmarks/results/"}  # by commands on these pages
     assert {name for name in named if not (ROOT / name).exists()} <= made

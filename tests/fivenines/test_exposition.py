@@ -31,7 +31,7 @@ UNITS = re.compile(r"_(ms|millis|milliseconds|minutes|hours|days|kb|kilobytes|mb
 
 def registries() -> Iterator[tuple[str, str]]:
     """Each part's page, from its own metrics class."""
-    for name in ("router", "node", "canary", "collector", "judgement"):
+    for name in ("router", "node", "canary", "collector", "alarm_engine"):
         yield name, getattr(exporter, name)()().decode()
     console = ConsoleMetrics()
     console.count_response(200)
@@ -50,7 +50,7 @@ PAGES = dict(registries())
 
 
 def problems(page: str) -> list[str]:
-    """What promtool does not look at."""
+    """Return the problems that promtool does not check."""
     found = []
     for family in text_string_to_metric_families(page):
         if family.name.endswith("_created"):
@@ -65,7 +65,7 @@ def problems(page: str) -> list[str]:
 
 
 def promtool(page: str) -> str:
-    """What ``promtool check metrics`` complains of; gauges with colons and such are its business."""
+    """Return the complaints of ``promtool check metrics``."""
     kept = "\n".join(line for line in page.splitlines() if "_created" not in line) + "\n"
     done = subprocess.run(
         [program("promtool"), "check", "metrics"], input=kept, capture_output=True, text=True, timeout=30, check=False
@@ -80,12 +80,12 @@ def test_every_parts_page_keeps_the_conventions(part: str) -> None:
 
 @pytest.mark.peer("promtool")
 @pytest.mark.parametrize("part", sorted(PAGES))
-def test_promtool_has_nothing_to_say(part: str) -> None:
+def test_promtool_finds_no_problem(part: str) -> None:
     assert promtool(PAGES[part]) == ""
 
 
 @pytest.mark.peer("promtool")
-async def test_a_running_collectors_page_in_both_formats(tmp_path: Path) -> None:
+async def test_a_running_collectors_page_is_valid_in_both_formats(tmp_path: Path) -> None:
     """The merged observations keep the conventions; OpenMetrics readers get the failing request's id as an exemplar."""
     now = time.time()
     reading = Reading(

@@ -7,14 +7,14 @@ from collector.ingest.server_outcome import ServerOutcome, classify_request, dec
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
 
 
-def test_the_collector_reads_a_router_s_own_words() -> None:
+def test_the_collector_reads_a_routers_own_outcomes() -> None:
     """A request that failed, one still under way, and one that never came."""
     seen = SeenRequests(0.0)
     seen.arrived(1, "failed", 100.1)
     seen.answered(1, 500, "InternalServerError", 0.2)
     seen.arrived(2, "waits", 100.1)
-    said = decode(msgspec.json.encode(seen.find(["failed", "waits", "lost"], 103.0)))
-    assert said is not None
+    outcomes = decode(msgspec.json.encode(seen.find(["failed", "waits", "lost"], 103.0)))
+    assert outcomes is not None
 
     def fate(name: str) -> ServerOutcome:
         one = Observation(
@@ -28,7 +28,7 @@ def test_the_collector_reads_a_router_s_own_words() -> None:
             request_id=name,
             total_ms=2000.0,
         )
-        return classify_request(one, said)[0]
+        return classify_request(one, outcomes)[0]
 
     assert [fate(name) for name in ("failed", "waits", "lost")] == [
         ServerOutcome.SEEN_AND_FAILED,

@@ -21,8 +21,10 @@ def test_checks_read_the_header_that_their_service_names_and_keep_few_versions()
     text = "services: {shop: {version_header: X-Build, checks: ['http://127.0.0.1/', 'tcp://127.0.0.1:1']}}"
     paths = PathMap(parse(text, "file").canary)
 
-    def version(said: str, at: float = 0) -> str | None:
-        version = paths.path_of_check("shop", None, {"x-build": said.encode().decode("latin-1")}, at).software_version
+    def version(reported: str, at: float = 0) -> str | None:
+        version = paths.path_of_check(
+            "shop", None, {"x-build": reported.encode().decode("latin-1")}, at
+        ).software_version
         return version and version.removeprefix(HEADER_VERSION_PREFIX)
 
     assert [version(one) for one in (" 1.10-β ", "a\x1b[2J", "")] == ["1.10-β", "a?[2J", None]
@@ -39,9 +41,9 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     kind = PrometheusServer if counters.source == "prometheus" else ServiceServer
     server = kind(counters, counters.targets[0], ServiceComponents(counters))
     for at, page in enumerate(pages):
-        said = server.read(page, at)
-        said.commit()
-    return {one.series.software_version: sum(one.counts.values()) for one in said.readings}
+        reported = server.read(page, at)
+        reported.commit()
+    return {one.series.software_version: sum(one.counts.values()) for one in reported.readings}
 
 
 def test_counters_take_the_version_from_build_info_or_from_their_own_label() -> None:
@@ -69,8 +71,8 @@ def test_each_instance_behind_prometheus_has_the_version_of_its_last_scrape() ->
 
 def test_a_build_label_cannot_break_a_header() -> None:
     command = [sys.executable, "-c", "from cluster.contract.build import build_version; print(build_version())"]
-    said = subprocess.check_output(command, env=os.environ | {"FIVENINES_VERSION": " build 7\r\nx: y\n"}, text=True)
-    assert said == "build 7??x: y\n"
+    reported = subprocess.check_output(command, env=os.environ | {"FIVENINES_VERSION": " build 7\r\nx: y\n"}, text=True)
+    assert reported == "build 7??x: y\n"
 
 
 @pytest.mark.parametrize(("setting", "named"), [("", True), ("version_header: X-Build,", False)])

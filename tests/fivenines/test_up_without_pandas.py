@@ -30,7 +30,7 @@ from tests.collector.ledger.sealing_world import World
 
 async def keep_a_day(folder):
     world = World(folder)
-    await world.hear([Reading(series=one, at=DAY + at, counts={Outcome.SUCCESS: 1}) for one in SERIES for at in (0, 86399)])
+    await world.ingest([Reading(series=one, at=DAY + at, counts={Outcome.SUCCESS: 1}) for one in SERIES for at in (0, 86399)])
     await world.seal(DAY + 100_000)
     await world.keep(DAY + 30 * 86400)
     assert world.history.store.list("daily")

@@ -1,4 +1,4 @@
-"""``make fuzz SECONDS=600``: attack a collector for so long; exit status 1 when something was not as it must be."""
+"""``make fuzz SECONDS=600``: fuzz a collector for that long, and exit with 1 if it misbehaved."""
 
 import argparse
 import asyncio

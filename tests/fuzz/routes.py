@@ -18,8 +18,8 @@ from tests.collector.samples import make_batch, make_health
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Door:
-    """``valid``: a body that would be taken, for a number that grows."""
+class Route:
+    """One fuzzed route. ``valid`` returns an acceptable body for a growing sequence number."""
 
     path: str
     valid: Callable[[random.Random, int], bytes]
@@ -60,7 +60,7 @@ def remote_write(rng: random.Random, _number: int) -> bytes:
 
 
 def counters(rng: random.Random, _number: int) -> bytes:
-    """A frame of the columnar lane: what numbers mean, or counts by number (409 as long as nobody has said what they mean)."""
+    """Return a frame of bulk counters: either series definitions, or counts, which get 409 until they are defined."""
     host = f"az{rng.randint(1, 3)}-fuzz-1"
     if rng.random() < 0.5:
         return frames.names(host, range(8))
@@ -73,14 +73,14 @@ def exclusion(rng: random.Random, _number: int) -> bytes:
     return wire.encode({"start": start, "end": start + 60, "where": {"zone": "fuzz"}, "reason": "fuzz", "who": "fuzz"})
 
 
-DOORS: tuple[Door, ...] = (
-    Door(path="/v1/batches", valid=batch, refused="collector_refused_total"),
-    Door(
+ROUTES: tuple[Route, ...] = (
+    Route(path="/v1/batches", valid=batch, refused="collector_refused_total"),
+    Route(
         path="/v1/counters", valid=counters, kind="application/octet-stream", refused="collector_counters_refused_total"
     ),
-    Door(path="/v1/otlp/v1/metrics", valid=otlp),
-    Door(path="/v1/exclusions", valid=exclusion),
-    Door(path="/v1/write", valid=remote_write, kind="application/x-protobuf", encoding="snappy"),
+    Route(path="/v1/otlp/v1/metrics", valid=otlp),
+    Route(path="/v1/exclusions", valid=exclusion),
+    Route(path="/v1/write", valid=remote_write, kind="application/x-protobuf", encoding="snappy"),
 )
 QUESTIONS = (
     "/v1/feed?after={n}&limit={n}", "/v1/feed?after={s}", "/v1/intervals?start={n}&end={n}&by={s}", "/v1/intervals?start=0&end={n}&version={n}",

@@ -18,11 +18,11 @@ import yaml
 
 from tests.fuzz import attacks
 from tests.fuzz.attacks import TOKEN, Attack
-from tests.fuzz.routes import DOORS, Door
+from tests.fuzz.routes import ROUTES, Route
 from tests.ports import free_port
 
 WORKERS = 8
-PATIENCE_SECONDS = 20.0
+TIMEOUT_SECONDS = 20.0
 REQUEST_SECONDS = 2.0
 """The collector's patience with half a request, short so that slow attacks end within a short run too."""
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
@@ -39,7 +39,7 @@ class Report:
     silent: int = 0
     wrong: list[str] = field(default_factory=list)
     rss_bytes: list[tuple[float, int]] = field(default_factory=list)
-    doors: tuple[str, ...] = ()
+    routes: tuple[str, ...] = ()
     counted: dict[str, float] = field(default_factory=dict)
 
     @property
@@ -58,7 +58,7 @@ class Report:
         """For a person."""
         sizes = [size for _, size in self.rss_bytes]
         lines = [
-            f"{self.attacks.total()} attacks in {self.seconds:.0f} s at {', '.join(self.doors)}: {dict(self.attacks)}",
+            f"{self.attacks.total()} attacks in {self.seconds:.0f} s at {', '.join(self.routes)}: {dict(self.attacks)}",
             f"{self.answers} answers: {dict(sorted(self.statuses.items()))}; {self.silent} ended without one, as they may",
             f"typed refusals: {dict(sorted((word, n) for (_, word), n in self.refused.items()))}",
             f"resident memory: {min(sizes) >> 20} to {max(sizes) >> 20} MiB, growth after warm-up {self.growth_bytes() / 2**20:.1f} MiB",
@@ -94,19 +94,19 @@ async def collector(folder: Path) -> AsyncIterator[tuple[asyncio.subprocess.Proc
         await process.wait()
 
 
-async def storm(folder: Path, *, seconds: float, seed: int, doors: tuple[Door, ...] = DOORS) -> Report:
+async def storm(folder: Path, *, seconds: float, seed: int, routes: tuple[Route, ...] = ROUTES) -> Report:
     """Attack for so long; everything that must be true at the end is in ``Report.wrong`` when it is not."""
     report = Report()
     async with collector(folder) as (process, port):
-        open_doors = await _open(port, doors)
-        report.doors = tuple(door.path for door in open_doors)
+        open_routes = await _open(port, routes)
+        report.routes = tuple(route.path for route in open_routes)
         before = await metrics(port)
         began = time.monotonic()
         numbers = iter(range(1, 10**9))
         async with asyncio.TaskGroup() as group:
             watcher = group.create_task(_watch(process.pid, report, began))
             workers = [
-                group.create_task(_work(_attackers(f"{seed}/{i}", open_doors, numbers), port, began + seconds, report))
+                group.create_task(_work(_attackers(f"{seed}/{i}", open_routes, numbers), port, began + seconds, report))
                 for i in range(WORKERS)
             ]
             await asyncio.wait(workers)
@@ -115,20 +115,20 @@ async def storm(folder: Path, *, seconds: float, seed: int, doors: tuple[Door, .
         await asyncio.sleep(REQUEST_SECONDS + 1.5)  # what is still dripping is closed by now
         after = await metrics(port)
         report.counted = {key: value - before.get(key, 0) for key, value in after.items()}
-        await _last_word(port, report)
+        await _check_still_works(port, report)
         if process.returncode is not None:
             report.wrong.append(f"the collector ended with {process.returncode}")
-    _compare(report, open_doors)
+    _compare(report, open_routes)
     return report
 
 
-async def _open(port: int, doors: tuple[Door, ...]) -> tuple[Door, ...]:
+async def _open(port: int, routes: tuple[Route, ...]) -> tuple[Route, ...]:
     found = []
     async with aiohttp.ClientSession(headers={"Authorization": f"Bearer {TOKEN}"}) as session:
-        for door in doors:
-            async with session.post(f"http://127.0.0.1:{port}{door.path}", data=b"") as answer:
+        for route in routes:
+            async with session.post(f"http://127.0.0.1:{port}{route.path}", data=b"") as answer:
                 if answer.status != 404:
-                    found.append(door)
+                    found.append(route)
     return tuple(found)
 
 
@@ -140,28 +140,30 @@ async def _watch(pid: int, report: Report, began: float) -> None:
 
 
 async def _work(
-    attackers: Iterator[tuple[random.Random, Door, Attack]], port: int, ends: float, report: Report
+    attackers: Iterator[tuple[random.Random, Route, Attack]], port: int, ends: float, report: Report
 ) -> None:
     while time.monotonic() < ends:
-        rng, door, attack = next(attackers)
+        rng, route, attack = next(attackers)
         report.attacks[attack.name] += 1
         try:
-            async with asyncio.timeout(PATIENCE_SECONDS):
+            async with asyncio.timeout(TIMEOUT_SECONDS):
                 answers = await _carry_out(rng, attack, port)
         except TimeoutError:
-            report.wrong.append(f"{attack.name} at {door.path}: not answered and not closed: {attack.sends[0][:300]!r}")
+            report.wrong.append(
+                f"{attack.name} at {route.path}: not answered and not closed: {attack.sends[0][:300]!r}"
+            )
             continue
-        _note(report, door, attack, answers)
+        _note(report, route, attack, answers)
 
 
 def _attackers(
-    seed: str, doors: tuple[Door, ...], numbers: Iterator[int]
-) -> Iterator[tuple[random.Random, Door, Attack]]:
+    seed: str, routes: tuple[Route, ...], numbers: Iterator[int]
+) -> Iterator[tuple[random.Random, Route, Attack]]:
     """What one worker does, one after another; the same seed gives the same, but for the numbers and the time."""
     rng = random.Random(seed)
     while True:
-        door, attack = attacks.any_of(rng, doors, next(numbers))
-        yield rng, door, attack
+        route, attack = attacks.any_of(rng, routes, next(numbers))
+        yield rng, route, attack
 
 
 async def _carry_out(rng: random.Random, attack: Attack, port: int) -> list[tuple[int, bytes]]:
@@ -206,33 +208,33 @@ async def _answer(reader: asyncio.StreamReader) -> tuple[int, bytes]:
     return status, await reader.readexactly(int(fields.get("content-length", 0)))
 
 
-def _note(report: Report, door: Door, attack: Attack, answers: list[tuple[int, bytes]]) -> None:
+def _note(report: Report, route: Route, attack: Attack, answers: list[tuple[int, bytes]]) -> None:
     if len(answers) < attack.answers and not any(status in (400, 401, 413, 415, 503) for status, _ in answers):
         report.wrong.append(
-            f"{attack.name} at {door.path}: {len(answers)} answers, not {attack.answers}: {attack.sends[0][:300]!r}"
+            f"{attack.name} at {route.path}: {len(answers)} answers, not {attack.answers}: {attack.sends[0][:300]!r}"
         )
     if not answers:
         report.silent += 1
     for status, body in answers:
         report.statuses[status] += 1
         if status >= 500 and status != 503:
-            report.wrong.append(f"{attack.name} at {door.path}: {status} {body[:200]!r}")
+            report.wrong.append(f"{attack.name} at {route.path}: {status} {body[:200]!r}")
         if attack.good and status not in (200, 201, 202, 204, 409):
-            report.wrong.append(f"a good body was refused at {door.path}: {status} {body[:200]!r}")
+            report.wrong.append(f"a good body was refused at {route.path}: {status} {body[:200]!r}")
         if attack.name == "stranger" and status != 401:
-            report.wrong.append(f"a stranger got {status} at {door.path}: {body[:200]!r}")
+            report.wrong.append(f"a stranger got {status} at {route.path}: {body[:200]!r}")
         if status >= 400 and attack.name not in ("asked", "noise", "headers"):
-            _typed(report, door, attack, status, body)
+            _typed(report, route, attack, status, body)
 
 
-def _typed(report: Report, door: Door, attack: Attack, status: int, body: bytes) -> None:
+def _typed(report: Report, route: Route, attack: Attack, status: int, body: bytes) -> None:
     try:
         word = json.loads(body)["error"]
     except (ValueError, KeyError, TypeError):
-        report.wrong.append(f"{door.path}: {status} without a reason: {body[:200]!r}")
+        report.wrong.append(f"{route.path}: {status} without a reason: {body[:200]!r}")
         return
     if word != "not_http" or attack.answers > 0:  # what was no HTTP reaches no route, and is counted by status
-        report.refused[door.path, word] += 1
+        report.refused[route.path, word] += 1
 
 
 async def metrics(port: int) -> dict[str, float]:
@@ -244,16 +246,16 @@ async def metrics(port: int) -> dict[str, float]:
     }
 
 
-async def _last_word(port: int, report: Report) -> None:
-    """It still takes a good batch."""
-    good = attacks.good(random.Random(0), DOORS[0], 10**9)
+async def _check_still_works(port: int, report: Report) -> None:
+    """Check that the collector still accepts a good batch."""
+    good = attacks.good(random.Random(0), ROUTES[0], 10**9)
     answers = await _carry_out(random.Random(0), good, port)
     if [status for status, _ in answers] != [200]:
         report.wrong.append(f"a good batch at the end was not taken: {answers}")
 
 
-def _compare(report: Report, doors: tuple[Door, ...]) -> None:
-    """Every answer that we have is counted; more can be counted only for those who did not wait for theirs."""
+def _compare(report: Report, routes: tuple[Route, ...]) -> None:
+    """Compare the responses with the collector's counts, which may be higher only by requests that did not wait."""
     counted = Counter[int]()
     for sample, value in report.counted.items():
         if sample.startswith("collector_answers_total"):
@@ -265,12 +267,12 @@ def _compare(report: Report, doors: tuple[Door, ...]) -> None:
             report.wrong.append(
                 f"{count} answers {status}, {counted[status]} counted, {unread} did not wait for theirs"
             )
-    for door in doors:
-        if door.refused is None:
+    for route in routes:
+        if route.refused is None:
             continue
         for (path, word), count in report.refused.items():
-            elsewhere = ("not_found", "method_not_allowed", *(("unauthorized",) if door is not DOORS[0] else ()))
-            if path == door.path and word not in elsewhere:
-                said = report.counted.get(f'{door.refused}{{reason="{word}"}}', 0)
-                if not 0 <= said - count <= unread:
-                    report.wrong.append(f"{path}: {count} refusals for {word}, {said:.0f} counted")
+            elsewhere = ("not_found", "method_not_allowed", *(("unauthorized",) if route is not ROUTES[0] else ()))
+            if path == route.path and word not in elsewhere:
+                in_metrics = report.counted.get(f'{route.refused}{{reason="{word}"}}', 0)
+                if not 0 <= in_metrics - count <= unread:
+                    report.wrong.append(f"{path}: {count} refusals for {word}, {in_metrics:.0f} counted")

@@ -10,11 +10,14 @@ GROWTH_BYTES_MAX = 48 * 1024 * 1024
 
 
 @pytest.mark.proof(part="kills")
-async def test_hostile_input_gets_typed_refusals_that_add_up_and_leaves_the_collector_as_it_was(tmp_path: Path) -> None:
-    """Every answer is a typed refusal or an acceptance, all are counted, memory is flat, and a good batch is taken at the end."""
+async def test_malformed_input_is_rejected_counted_and_leaves_the_collector_unchanged(tmp_path: Path) -> None:
+    """Every response is an acceptance or a typed rejection.
+
+    Memory stays flat, and a good batch is accepted at the end.
+    """
     report = await storm(tmp_path, seconds=15, seed=20)
     assert report.wrong == [], report.summary()
-    assert "/v1/batches" in report.doors
+    assert "/v1/batches" in report.routes
     assert report.statuses[200] > 0
     assert report.refused.total() > 100
     assert report.growth_bytes() < GROWTH_BYTES_MAX, report.summary()

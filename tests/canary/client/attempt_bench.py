@@ -25,7 +25,7 @@ ME = Component("az1-canary-1", "az1", "canary")
 
 
 class Bench:
-    """An asker and the world that it asks."""
+    """An HTTP client and the servers that it probes."""
 
     def __init__(self, dns: FakeDns, store: FakeStore, authority: Path | None) -> None:
         self.dns = dns
@@ -37,7 +37,7 @@ class Bench:
         self.pool = ConnectionPool()
         network = Network(ME, self.faults, PathMap(settings), 7)
         tls = tls_context(str(authority)) if authority else None
-        self.asker = HttpClient(self.resolver, network, self.pool, tls)
+        self.client = HttpClient(self.resolver, network, self.pool, tls)
 
     def request(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> AttemptRequest:
         """A strong read."""
@@ -48,7 +48,7 @@ class Bench:
 
     async def ask(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> Trace:
         """One attempt at it."""
-        return await self.asker.attempt(self.request(connection, turn, seconds))
+        return await self.client.attempt(self.request(connection, turn, seconds))
 
     async def reason(self, **how: Any) -> tuple[str, Phase | None]:
         """Why an attempt failed."""

@@ -17,7 +17,7 @@ from tests.timing import stopwatch
 
 
 async def test_a_fresh_attempt_times_every_phase(tmp_path: Path) -> None:
-    """DNS, TCP, TLS and HTTP each have a time; the next one resolves and connects anew."""
+    """DNS, TCP, TLS and HTTP each have a time, and the next attempt resolves and connects again."""
     async with bench(certificate(tmp_path)) as world:
         trace = await world.ask()
         assert trace.verdict is None
@@ -25,22 +25,22 @@ async def test_a_fresh_attempt_times_every_phase(tmp_path: Path) -> None:
         assert trace.request_id == "R" * 52
         assert all(ms is not None and ms > 0 for ms in (trace.dns_ms, trace.tcp_ms, trace.tls_ms, trace.http_ms))
         await world.ask()
-        assert (world.store.connections, world.dns.asked) == (2, 2)
+        assert (world.store.connections, world.dns.queries) == (2, 2)
 
 
-async def test_the_first_questions_of_a_host_may_come_at_once() -> None:
-    """They share one socket to the name server, and none is told that it was closed."""
+async def test_a_hosts_first_lookups_may_be_concurrent() -> None:
+    """They share one socket to the name server, which none of them sees closed."""
     async with bench() as world:
         traces = await asyncio.gather(*(world.ask() for _ in range(8)))
         assert [trace.verdict for trace in traces] == [None] * 8
 
 
-async def test_a_pooled_attempt_reuses_what_is_open() -> None:
-    """One connection an address, one look-up for all; addresses are walked in rotation."""
+async def test_a_pooled_attempt_reuses_open_connections() -> None:
+    """There is one connection for each address and one lookup for all. Addresses are used in rotation."""
     async with bench() as world:
         traces = [await world.ask(Connection.POOLED, turn) for turn in range(6)]
         assert [t.verdict for t in traces] == [None] * 6
-        assert (world.store.connections, world.dns.asked) == (3, 1)
+        assert (world.store.connections, world.dns.queries) == (3, 1)
         assert [t.address for t in traces[:3]] == [f"{a}:{world.store.port}" for a in ADDRESSES]
         assert (traces[3].dns_ms, traces[3].tcp_ms) == (None, None)
 
@@ -66,26 +66,25 @@ async def test_a_connection_closed_while_idle_is_replaced_without_a_failure() ->
         ("garbage", "dns_malformed"),
     ],
 )
-async def test_a_broken_name_service_has_a_word_for_each_way(mode: str, reason: str) -> None:
-    """What the name server said is told apart, at once."""
+async def test_each_kind_of_dns_failure_has_its_own_reason(mode: str, reason: str) -> None:
     async with bench() as world:
         world.dns.mode = mode
         assert await world.reason() == (reason, Phase.DNS)
 
 
-async def test_a_silent_name_server_is_a_timeout_of_the_deadline_and_not_longer() -> None:
-    """The one deadline counts for every phase, and nothing is asked twice."""
+async def test_a_silent_name_server_times_out_at_the_deadline() -> None:
+    """One deadline covers all phases, and no query is repeated."""
     async with bench() as world:
         world.dns.mode = "silent"
         began, waited = time.monotonic(), stopwatch()
         assert await world.reason(seconds=0.2) == ("dns_timeout", Phase.DNS)
         assert time.monotonic() - began > 0.15
         assert waited() < 0.6
-        assert world.dns.asked == 1
+        assert world.dns.queries == 1
 
 
-async def test_no_name_server_at_all_is_told_apart() -> None:
-    """A port where nobody listens refuses, and the attempt need not wait."""
+async def test_a_missing_name_server_has_its_own_reason() -> None:
+    """A closed port refuses at once, so the attempt need not wait."""
     async with bench() as world:
         transport = world.dns.transport
         assert transport is not None
@@ -94,15 +93,14 @@ async def test_no_name_server_at_all_is_told_apart() -> None:
         assert await world.reason() == ("dns_unreachable", Phase.DNS)
 
 
-async def test_a_cut_answer_is_asked_for_again_over_tcp() -> None:
-    """TC set means TCP."""
+async def test_a_truncated_dns_response_is_retried_over_tcp() -> None:
     async with bench() as world:
         world.dns.mode = "truncated"
         assert (await world.ask()).verdict is None
-        assert (world.dns.asked, world.dns.asked_tcp) == (1, 1)
+        assert (world.dns.queries, world.dns.tcp_queries) == (1, 1)
 
 
-async def test_port_zero_asks_for_the_service_record() -> None:
+async def test_port_zero_looks_up_the_service_record() -> None:
     """Every router may have a port of its own on one address."""
     async with bench() as world:
         world.dns.services[f"_http._tcp.{HOST}"] = [("r1.test", world.store.port), ("r2.test", world.store.port)]
@@ -115,8 +113,8 @@ async def test_port_zero_asks_for_the_service_record() -> None:
         assert await world.reason() == ("dns_empty", Phase.DNS)
 
 
-async def test_a_dead_router_refuses() -> None:
-    """Power off: nobody listens, pooled connections are gone too."""
+async def test_a_dead_router_refuses_connections() -> None:
+    """After a power cut nothing listens, and pooled connections are gone too."""
     async with bench() as world:
         await world.ask(Connection.POOLED)
         await world.store.stop()
@@ -142,8 +140,8 @@ async def test_a_full_backlog_is_a_connect_timeout() -> None:
             assert await world.reason(seconds=0.3) == ("connect_timeout", Phase.TCP)
 
 
-async def test_silence_and_hanging_up_after_the_request_are_told_apart() -> None:
-    """No answer is a deadline; a connection cut under the request is a failure, never a second try."""
+async def test_silence_and_a_disconnect_after_the_request_have_different_reasons() -> None:
+    """Silence is a timeout. A connection that is cut during the request is a failure, and is not retried."""
     async with bench() as world:
         world.store.mode = "hang"
         assert await world.reason(seconds=0.2) == ("deadline", Phase.WAIT)
@@ -166,7 +164,7 @@ async def test_silence_and_hanging_up_after_the_request_are_told_apart() -> None
 async def test_a_bad_certificate_is_named(
     tmp_path: Path, days: float, hosts: tuple[str, ...], trusted: bool, reason: str
 ) -> None:
-    """Expired, for another name, from an unknown authority: each its own word, all in the TLS phase."""
+    """An expired certificate, a wrong name and an unknown authority each have a reason in the TLS phase."""
     served = certificate(tmp_path / "served", days=days, hosts=hosts)
     other = certificate(tmp_path / "other")[1]
     async with bench(served, trust=None if trusted else other) as world:
@@ -247,7 +245,7 @@ async def test_a_lossy_path_loses_some() -> None:
         assert {t.verdict is None for t in traces} == {True, False}
 
 
-async def test_a_sick_host_hears_nothing() -> None:
+async def test_a_host_with_a_broken_network_gets_no_responses() -> None:
     """Neither name server nor store answers it, on fresh or pooled connections."""
     async with bench() as world:
         await world.ask(Connection.POOLED)
@@ -259,7 +257,7 @@ async def test_a_sick_host_hears_nothing() -> None:
         assert (await world.ask()).verdict is None
 
 
-async def test_an_answer_that_is_no_http_is_malformed() -> None:
+async def test_a_response_that_is_not_http_is_malformed() -> None:
     """Garbage and endless bodies end the attempt as the server's fault."""
 
     async def garbage(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -281,4 +279,4 @@ async def test_an_address_needs_no_name_server() -> None:
     async with bench() as world:
         world.endpoint = EndpointConfig(name="standard", host=ADDRESSES[0], port=world.store.port, tls=False)
         assert (await world.ask()).verdict is None
-        assert world.dns.asked == 0
+        assert world.dns.queries == 0

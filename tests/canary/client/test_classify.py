@@ -39,8 +39,8 @@ def error(name: str, message: str = "m") -> bytes:
         (204, b"", Outcome.SERVER_FAULT, "http_unexpected"),
     ],
 )
-def test_statuses(status: int, body: bytes, outcome: Outcome, reason: str) -> None:
-    """A canary's request is known good: every unexpected answer is the server's fault, a throttle nobody's."""
+def test_statuses_map_to_outcomes(status: int, body: bytes, outcome: Outcome, reason: str) -> None:
+    """A canary's request is known to be valid, so any unexpected response but a throttle is the server's fault."""
     verdict = classify_response(status, {}, body)
     assert (verdict.outcome, verdict.reason, verdict.phase) == (outcome, reason, Phase.HTTP)
 
@@ -60,8 +60,8 @@ def test_a_checksum_is_verified_when_there_is_one() -> None:
     assert (verdict.outcome, verdict.reason, verdict.phase) == (Outcome.WRONG_ANSWER, "crc_mismatch", Phase.CHECKSUM)
 
 
-def test_words_for_what_the_system_says() -> None:
-    """Errno, verification codes, response codes and deadlines each have a word of the table."""
+def test_system_errors_map_to_reasons() -> None:
+    """These are errno values, verification codes, response codes and deadlines."""
     assert errno_reason(errno.ECONNREFUSED, Phase.TCP) == "connect_refused"
     assert errno_reason(errno.ECONNRESET, Phase.WAIT) == "connection_reset"
     assert errno_reason(errno.ECONNREFUSED, Phase.DNS) == "dns_unreachable"
@@ -76,7 +76,6 @@ def test_words_for_what_the_system_says() -> None:
     assert all(OUTCOMES[word] is Outcome.TIMEOUT for word in words)
 
 
-def test_a_word_outside_the_table_is_a_mistake() -> None:
-    """The vocabulary is closed."""
+def test_an_unknown_reason_is_an_error() -> None:
     with pytest.raises(KeyError):
         failed("something_else", Phase.HTTP)

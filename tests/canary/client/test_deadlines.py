@@ -32,7 +32,7 @@ async def test_each_deadline_is_kept_and_none_is_early() -> None:
     assert all(seconds <= took < seconds + 0.3 for seconds, (_, took) in zip(wanted, ended, strict=True))
 
 
-async def test_who_is_done_in_time_is_left_alone() -> None:
+async def test_a_task_that_finishes_in_time_is_not_cancelled() -> None:
     """Ended attempts are forgotten, even those whose task goes on with other work."""
     deadlines = Deadlines()
     assert [late for late, _ in [await attempt(deadlines, 0.05, 0.0) for _ in range(3)]] == [False] * 3
@@ -44,8 +44,8 @@ async def test_a_deadline_that_has_passed_ends_the_first_wait() -> None:
     assert (await attempt(Deadlines(), -1.0, 5.0))[0]
 
 
-async def test_a_cancellation_from_outside_is_not_ours() -> None:
-    """Also when both come at the same moment: the task ends."""
+async def test_an_outside_cancellation_is_passed_on() -> None:
+    """The task ends even if the deadline passes at the same moment."""
     deadlines = Deadlines()
     task = asyncio.create_task(attempt(deadlines, 5.0, 5.0))
     await asyncio.sleep(0)

@@ -19,7 +19,7 @@ CANARY, ROUTER = Component("az1-canary-1", "az1", "canary"), Component("az2-rout
         {"kind": "drop", "from": "a", "to": "b", "probability": 0.5},
     ],
 )
-def test_what_the_store_calls_a_fault_is_one_here(json: dict[str, object]) -> None:
+def test_the_stores_fault_format_is_understood(json: dict[str, object]) -> None:
     """The full dump of the store's model, nulls included, is understood and means the same."""
     dumped = StoreFault.model_validate(json).model_dump(mode="json", by_alias=True)
     ours = Fault.model_validate(dumped).model_dump(mode="json", by_alias=True, exclude_none=True)
@@ -38,8 +38,8 @@ def test_what_the_store_calls_a_fault_is_one_here(json: dict[str, object]) -> No
         {"kind": "skew", "zone": "az1", "seconds": 3},
     ],
 )
-def test_what_does_not_fit_is_refused(json: dict[str, object]) -> None:
-    """Other kinds, missing and spare fields."""
+def test_an_invalid_fault_is_rejected(json: dict[str, object]) -> None:
+    """The cases are other kinds, missing fields and extra fields."""
     with pytest.raises(ValidationError):
         Fault.model_validate(json)
 
@@ -50,8 +50,8 @@ def network(kind: str, one_way: bool = False, **more: float) -> Fault:
     )
 
 
-def test_tolls_add_up_and_have_a_direction() -> None:
-    """Delays add; a one-way fault spares the other direction; a drop asks its draw."""
+def test_network_faults_add_up_and_have_a_direction() -> None:
+    """Delays add up, a one-way fault spares the other direction, and a drop uses its random draw."""
     faults = [network("delay", ms=10), network("delay", ms=5, one_way=True)]
     assert network_effect(faults, CANARY, ROUTER, float) == NetworkEffect(0.015, lost=False)
     assert network_effect(faults, ROUTER, CANARY, float) == NetworkEffect(0.010, lost=False)
@@ -64,8 +64,7 @@ def test_tolls_add_up_and_have_a_direction() -> None:
     )
 
 
-def test_host_faults_name_one_host() -> None:
-    """Sickness and skew concern the host that they name."""
+def test_host_faults_affect_only_the_named_host() -> None:
     faults = [Fault(kind="canary_sick", canary="a"), Fault(kind="skew", canary="a", seconds=3.0)]
     assert (is_sick(faults, "a"), is_sick(faults, "b")) == (True, False)
     assert (skew_seconds(faults, "a"), skew_seconds(faults, "b")) == (3.0, 0.0)

@@ -35,7 +35,7 @@ IPV6 = f"{'0' * 32} 00 {'0' * 32} 00 {'0' * 32} ffffffff 00000001 00000000 00200
     ],
 )
 def test_a_network_is_a_route_beyond_the_loopback(tmp_path: Path, tables: dict[str, str], there: bool) -> None:
-    """Over IPv4 or IPv6; a system that does not tell is believed to have one."""
+    """The route may be IPv4 or IPv6. A system that does not report its routes is assumed to have one."""
     for name, text in tables.items():
         (tmp_path / name).write_text(text)
     assert has_network(tmp_path) == there
@@ -45,7 +45,7 @@ def test_a_network_is_a_route_beyond_the_loopback(tmp_path: Path, tables: dict[s
     ("address", "interface", "there"),
     [("20010db8", "eth0", True), ("20010db8", "lo", False), ("fd000000", "eth0", False), (None, "eth0", False)],
 )
-def test_ipv6_is_a_global_address_and_a_way_out(
+def test_ipv6_needs_a_global_address_and_a_route(
     tmp_path: Path, address: str | None, interface: str, there: bool
 ) -> None:
     """A container's private address and its default route lead nowhere."""
@@ -56,7 +56,7 @@ def test_ipv6_is_a_global_address_and_a_way_out(
 
 
 @pytest.mark.parametrize(("there", "reason"), [(True, "connect_unreachable"), (False, "no_network")])
-def test_no_way_to_an_address_is_the_machines_own_fault_only_without_a_network(
+def test_an_unreachable_address_is_the_machines_own_fault_only_without_a_network(
     monkeypatch: pytest.MonkeyPatch, there: bool, reason: str
 ) -> None:
     monkeypatch.setattr(attempt, "has_network", lambda: there)
@@ -67,7 +67,7 @@ def test_no_way_to_an_address_is_the_machines_own_fault_only_without_a_network(
 
 
 @pytest.mark.parametrize(("there", "reason"), [(True, "dns_servfail"), (False, "no_network")])
-async def test_names_that_a_machine_without_a_network_cannot_look_up_say_nothing_of_the_service(
+async def test_failed_lookups_without_a_network_do_not_count_against_the_service(
     monkeypatch: pytest.MonkeyPatch, there: bool, reason: str
 ) -> None:
     def look_up(*_: Any, **__: Any) -> Any:
@@ -85,18 +85,18 @@ async def test_a_host_that_loses_its_network_fails_nothing_and_says_why(monkeypa
     async def no_way(*_: Any) -> Any:
         raise OSError(errno.ENETUNREACH, "no way")
 
-    async with dns_server() as dns, store_server() as store, collector_server() as told:
+    async with dns_server() as dns, store_server() as store, collector_server() as collector:
         shop = HttpCheck(kind="http", name="shop", url=f"http://127.0.0.1:{store.port}/", cadence_seconds=0.3)
-        async with running(config(dns, store, (told.url,), free_ports(), checks=(shop,))):
-            await told.until(lambda: "standard" in {one.series.endpoint for one in told.readings()}, 60.0)
-            told.batches.clear()
+        async with running(config(dns, store, (collector.url,), free_ports(), checks=(shop,))):
+            await collector.until(lambda: "standard" in {one.series.endpoint for one in collector.readings()}, 60.0)
+            collector.batches.clear()
             monkeypatch.setattr(attempt, "connect", no_way)
             monkeypatch.setattr(attempt, "has_network", lambda: False)
 
             def lost() -> set[str | None]:
-                told_ones = [one for batch in told.batches for one in batch.unobserved]
-                return {one.endpoint for one in told_ones if one.reason == "no_network"}
+                unobserved = [one for batch in collector.batches for one in batch.unobserved]
+                return {one.endpoint for one in unobserved if one.reason == "no_network"}
 
-            await told.until(lambda: lost() == {"standard", "shop"}, 60.0)
-            failures = [f.reason for one in told.readings() for f in one.failures if f.endpoint == "standard"]
+            await collector.until(lambda: lost() == {"standard", "shop"}, 60.0)
+            failures = [f.reason for one in collector.readings() for f in one.failures if f.endpoint == "standard"]
             assert set(failures) <= TIMEOUT_REASONS  # a busy machine's

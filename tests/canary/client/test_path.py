@@ -17,14 +17,14 @@ from fivenines_core.wire.versions import VERSION_TEXT_MAX
         ({}, None),
     ],
 )
-def test_the_router_that_answers_says_what_it_runs(headers: dict[str, str], version: str | None) -> None:
+def test_the_routers_version_comes_from_its_header(headers: dict[str, str], version: str | None) -> None:
     """The version is the header's, cut to a bounded length; without one it is not known."""
     path = PathMap(CanaryConfig()).path(None, {"x-router": "az1-router-1", **headers}, None)
     assert (path.router, path.software_version) == ("az1-router-1", version)
 
 
 def test_a_node_lies_in_the_zone_with_the_longest_name_that_fits() -> None:
-    """Zones may be called as they like: one name may begin with another."""
+    """One zone's name may be a prefix of another's."""
     known = PathMap(CanaryConfig(zones=("eu", "eu-west")))
     zones = [
         known.path(None, {"x-replica": node}, None).node_zone for node in ("eu-node-1", "eu-west-node-1", "us-node-1")
@@ -32,8 +32,8 @@ def test_a_node_lies_in_the_zone_with_the_longest_name_that_fits() -> None:
     assert zones == ["eu", "eu-west", None]
 
 
-def test_an_address_of_a_check_is_the_router_that_the_configuration_calls_so_or_its_own() -> None:
-    """By address and port, by address alone, and as it is; zones only where they are configured."""
+def test_a_checks_address_is_named_as_its_configured_router_or_as_itself() -> None:
+    """It is matched by address and port, then by address alone. Zones are set only where configured."""
     hops = (
         PathHop(address="10.0.1.5", router="shop-1", zone="az1"),
         PathHop(address="10.0.1.5:8443", router="admin", zone="az2"),
@@ -41,8 +41,8 @@ def test_an_address_of_a_check_is_the_router_that_the_configuration_calls_so_or_
     )
     check = TcpCheck(kind="tcp", name="shop", host="shop.test", port=443, addresses=("fd00::6", "fd00::7"))
     known = PathMap(CanaryConfig(path_hops=hops, checks=(check,)))
-    asked = ("10.0.1.5:443", "10.0.1.5:8443", "[fd00::5]:443", "[fd00::6]:443", None)
-    paths = [known.path_of_check("shop", address, {}, 0.0) for address in asked]
+    addresses = ("10.0.1.5:443", "10.0.1.5:8443", "[fd00::5]:443", "[fd00::6]:443", None)
+    paths = [known.path_of_check("shop", address, {}, 0.0) for address in addresses]
     assert [(path.router, path.router_zone) for path in paths] == [
         ("shop-1", "az1"),
         ("admin", "az2"),
@@ -52,8 +52,8 @@ def test_an_address_of_a_check_is_the_router_that_the_configuration_calls_so_or_
     ]
 
 
-def test_a_name_with_ever_new_addresses_names_only_a_few_a_day() -> None:
-    """The ledger counts each apart; what was named today keeps its name, and other checks have their own."""
+def test_a_name_with_changing_addresses_records_only_a_few_a_day() -> None:
+    """The ledger counts each separately. Today's addresses keep their names, and each check has its own limit."""
     known = PathMap(CanaryConfig())
 
     def router(check: str, number: int, at: float) -> str | None:

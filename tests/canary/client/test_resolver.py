@@ -19,8 +19,11 @@ async def places(resolver: Resolver, host: str) -> Addresses:
     return await resolver.resolve(EndpointConfig(name="it", host=host, port=80))
 
 
-async def test_names_in_a_domain_are_asked_of_its_server_and_all_others_of_the_common_one() -> None:
-    """The domain itself is in it, spelling does not matter, the smallest domain counts, and a name that only ends alike is not in it."""
+async def test_names_in_a_domain_go_to_its_server_and_all_others_to_the_common_one() -> None:
+    """The domain itself is included, case does not matter, and the narrowest domain wins.
+
+    A name that only ends alike is outside it.
+    """
     async with dns_server() as common, dns_server() as shop, dns_server() as inner:
         names = ("shop.test", "WWW.Shop.test.", "db.inner.shop.test", "workshop.test")
         for server, address in ((common, "192.0.2.1"), (shop, "192.0.2.2"), (inner, "192.0.2.3")):
@@ -34,15 +37,15 @@ async def test_names_in_a_domain_are_asked_of_its_server_and_all_others_of_the_c
         assert found == ["192.0.2.2", "192.0.2.2", "192.0.2.3", "192.0.2.1"]
 
 
-async def test_without_a_common_server_the_machine_answers_for_all_other_names() -> None:
-    """Also for those that only it knows; the domain's server is not asked for them, and addresses are asked of nobody."""
+async def test_without_a_common_server_the_system_resolves_all_other_names() -> None:
+    """The domain's server gets no query for them, and addresses are not looked up at all."""
     async with dns_server() as dns:
         resolver = Resolver(None, {"shop.test": f"127.0.0.1:{dns.port}"})
         assert await places(resolver, "localhost") == (("127.0.0.1", 80),)
         assert await places(resolver, "192.0.2.7") == (("192.0.2.7", 80),)
         with pytest.raises(AttemptFailed, match="dns_nxdomain"):
             await places(resolver, "no..name")
-        assert dns.asked == 0
+        assert dns.queries == 0
 
 
 async def test_a_name_whose_lookup_hangs_delays_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -70,10 +73,10 @@ BOTH = ["192.0.2.1", "2001:db8::1"]
 
 
 @pytest.mark.parametrize("there", [True, False])
-async def test_ipv6_is_asked_where_the_machine_has_it_or_a_name_has_nothing_else(
+async def test_ipv6_is_used_where_the_machine_has_it_or_a_name_has_nothing_else(
     monkeypatch: pytest.MonkeyPatch, there: bool
 ) -> None:
-    """Of a name server and of the machine; at localhost every second attempt would fail for a service that listens on 127.0.0.1."""
+    """Otherwise every second attempt at localhost would fail for a service that listens on 127.0.0.1."""
     known = {"localhost": ["127.0.0.1", "::1"], "both.test": BOTH, "six.test": BOTH[1:]}
     monkeypatch.setattr(resolver_module, "has_ipv6", lambda: there)
     monkeypatch.setattr(socket, "getaddrinfo", lambda host, *_, **__: [(0, 0, 0, "", (ip, 0)) for ip in known[host]])
@@ -86,7 +89,7 @@ async def test_ipv6_is_asked_where_the_machine_has_it_or_a_name_has_nothing_else
             resolver.close()
 
 
-async def test_a_name_server_that_keeps_silent_about_ipv6_delays_no_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_name_server_that_ignores_ipv6_queries_delays_no_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resolver_module, "has_ipv6", lambda: True)
     async with dns_server() as dns:
         dns.addresses, dns.mode = {"both.test": BOTH}, "no AAAA"

@@ -28,16 +28,14 @@ def test_a_path_points_at_one_value_or_at_nothing(path: str, value: object) -> N
 
 
 @pytest.mark.parametrize("path", ["", ".a", "a.", "a..b", "a[*]", "a[b]", "$a", "a b", "a[1", '["', '[""]'])
-def test_anything_else_is_no_path(path: str) -> None:
-    """No wildcards, no filters, no guesses."""
+def test_wildcards_and_filters_are_rejected(path: str) -> None:
     with pytest.raises(ValueError, match="path"):
         parse_path(path)
 
 
 @pytest.mark.slow
 @given(st.text(max_size=30))
-def test_any_text_is_a_path_or_refused(text: str) -> None:
-    """Never another error."""
+def test_any_text_is_either_a_path_or_rejected(text: str) -> None:
     try:
         parse_path(text)
     except ValueError:

@@ -22,7 +22,7 @@ from canary.web.urls import parse_target
         ("2001:db8::1", "2001:db8::1"),
     ],
 )
-def test_a_name_goes_out_in_ascii_wherever_it_is_written(written: str, sent: str) -> None:
+def test_a_name_is_sent_in_ascii_wherever_it_is_configured(written: str, sent: str) -> None:
     """As browsers send it; what is ASCII stays as it is."""
     assert to_ascii_name(written) == sent
     checks: TypeAdapter[Any] = TypeAdapter(AnyCheck)
@@ -35,15 +35,15 @@ def test_a_name_goes_out_in_ascii_wherever_it_is_written(written: str, sent: str
         assert parse_target(f"https://{written}:444/").host == sent.lower()
 
 
-def test_a_name_that_cannot_be_one_is_refused_by_the_configuration() -> None:
-    """Rather than by every attempt."""
+def test_an_invalid_name_is_rejected_by_the_configuration() -> None:
+    """Otherwise every attempt would fail."""
     for values in ({"kind": "http", "url": "http://-ö.example/"}, {"kind": "tcp", "host": "-ö.example", "port": 1}):
         with pytest.raises(ValidationError):
             TypeAdapter(AnyCheck).validate_python({"name": "it"} | values)
 
 
 @pytest.mark.parametrize(
-    ("written", "asked"),
+    ("written", "expected"),
     [
         ("192.0.2.53", "192.0.2.53:53"),
         ("192.0.2.53:5353", "192.0.2.53:5353"),
@@ -54,11 +54,11 @@ def test_a_name_that_cannot_be_one_is_refused_by_the_configuration() -> None:
         ("ns.example", "ns.example:53"),
     ],
 )
-def test_a_name_server_without_a_port_is_asked_at_port_53(written: str, asked: str) -> None:
-    assert TypeAdapter(NameServer).validate_python(written) == asked
+def test_a_name_server_without_a_port_uses_port_53(written: str, expected: str) -> None:
+    assert TypeAdapter(NameServer).validate_python(written) == expected
 
 
 @pytest.mark.parametrize("written", ["", "192.0.2.53:", "192.0.2.53:dns", "192.0.2.53:70000", ":53"])
-def test_what_is_no_name_server_is_refused_by_the_configuration(written: str) -> None:
+def test_an_invalid_name_server_is_rejected_by_the_configuration(written: str) -> None:
     with pytest.raises(ValidationError, match="IP or IP:port"):
         CanaryConfig(resolver=written)

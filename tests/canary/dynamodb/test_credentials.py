@@ -16,18 +16,18 @@ from canary.dynamodb.store import signer_of
 
 
 class Issuer:
-    """A local server in place of a container agent, the instance metadata service and STS; each answer has a new token."""
+    """A local stand-in for a container agent, the instance metadata service and STS. Each response has a new token."""
 
     def __init__(self) -> None:
         self.issued = 0
-        self.asked: list[tuple[str, str, dict[str, str]]] = []
+        self.requests: list[tuple[str, str, dict[str, str]]] = []
         issuer = self
 
         class Handler(BaseHTTPRequestHandler):
             def _answer(self) -> None:
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 headers = {name.lower(): value for name, value in self.headers.items()}
-                issuer.asked.append((self.command, self.path.partition("?")[0], headers))
+                issuer.requests.append((self.command, self.path.partition("?")[0], headers))
                 body = issuer.answer(self.path).encode()
                 self.send_response(200)
                 self.send_header("Content-Length", str(len(body)))
@@ -84,15 +84,14 @@ def bare(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("AWS_DEFAULT_REGION", "eu-west-1")
 
 
-def test_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_credentials_come_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     """With the token of a temporary key."""
     for name, value in {"ACCESS_KEY_ID": "AKID", "SECRET_ACCESS_KEY": "secret", "SESSION_TOKEN": "token"}.items():
         monkeypatch.setenv(f"AWS_{name}", value)
     assert SdkCredentials(None).find() == AccessKey("AKID", "secret", "token")
 
 
-def test_from_a_profile_that_somebody_else_renews(tmp_path: Path) -> None:
-    """The file is read again: whoever signs in anew writes another token there."""
+def test_a_profile_that_is_renewed_externally_is_read_again(tmp_path: Path) -> None:
     found = SdkCredentials("watch")
     for token in ("first", "second"):
         lines = (
@@ -124,10 +123,9 @@ def _web_identity(env: Callable[[str, str], None], url: str, folder: Path) -> No
 
 
 @pytest.mark.parametrize("role", [_container, _web_identity])
-def test_a_roles_key_is_renewed_before_it_ends(
+def test_a_roles_key_is_renewed_five_minutes_before_it_expires(
     monkeypatch: pytest.MonkeyPatch, issuer: Issuer, tmp_path: Path, role: Callable[..., None]
 ) -> None:
-    """Five minutes before its end there is a new token."""
     role(monkeypatch.setenv, issuer.url, tmp_path)
     found = SdkCredentials(None)
     tokens = [found.find().token for _ in range(2)]
@@ -135,25 +133,25 @@ def test_a_roles_key_is_renewed_before_it_ends(
     assert all(token and token.startswith("token-") for token in tokens)
 
 
-def test_an_instance_is_asked_with_a_session_token(monkeypatch: pytest.MonkeyPatch, issuer: Issuer) -> None:
+def test_instance_metadata_is_read_with_a_session_token(monkeypatch: pytest.MonkeyPatch, issuer: Issuer) -> None:
     """IMDSv2: first a token by PUT, then everything with it."""
     _instance(monkeypatch.setenv, issuer.url, Path())
     assert SdkCredentials(None).find() == AccessKey("AKID", "secret", "token-1")
-    assert issuer.asked[0][:2] == ("PUT", "/latest/api/token")
+    assert issuer.requests[0][:2] == ("PUT", "/latest/api/token")
     assert all(
-        headers["x-aws-ec2-metadata-token"] == "session" for method, _, headers in issuer.asked if method == "GET"
+        headers["x-aws-ec2-metadata-token"] == "session" for method, _, headers in issuer.requests if method == "GET"
     )
 
 
 @pytest.mark.parametrize(("profile", "why"), [(None, "neither environment"), ("gone", "gone")])
-def test_without_a_key_it_says_why(profile: str | None, why: str) -> None:
+def test_missing_credentials_are_explained(profile: str | None, why: str) -> None:
     """Nothing anywhere; a profile that is not there."""
     with pytest.raises(NoCredentials, match=why):
         SdkCredentials(profile).find()
 
 
-def test_a_store_for_which_no_key_is_set_gets_that_of_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Session token and all; a key that is set wins."""
+def test_a_store_without_a_configured_key_uses_the_environments(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The session token is included. A configured key wins."""
     for name, value in {"ACCESS_KEY_ID": "ASIA1", "SECRET_ACCESS_KEY": "s", "SESSION_TOKEN": "t"}.items():
         monkeypatch.setenv(f"AWS_{name}", value)
     tokens = []

@@ -26,16 +26,14 @@ def place(number: int) -> QuarantineTarget:
     return QuarantineTarget(CELL, PartitionKey(f"canary-{number}", f"p{number}"))
 
 
-def test_nothing_is_asked_while_all_is_well() -> None:
-    """Good answers bring nobody in."""
+def test_a_healthy_target_gets_no_extra_probes() -> None:
     pool = Quarantine(1.0)
     pool.record_result(place(1), bad=False, at=0.0)
     assert len(pool) == 0
     assert pool.due(100.0) == ()
 
 
-def test_a_failed_place_is_asked_again_after_a_gap_and_once_at_a_time() -> None:
-    """Not at once, not twice while the answer is out, again a gap after the answer."""
+def test_a_failed_target_is_probed_again_after_a_gap_and_one_probe_at_a_time() -> None:
     pool = Quarantine(10.0)
     pool.record_result(place(1), bad=True, at=0.0)
     assert pool.due(QUARANTINE_GAP_SECONDS * 0.9) == ()
@@ -47,8 +45,8 @@ def test_a_failed_place_is_asked_again_after_a_gap_and_once_at_a_time() -> None:
     assert pool.due(QUARANTINE_GAP_SECONDS * 5) == (place(1),)
 
 
-def test_a_place_leaves_when_it_has_been_well_for_a_while() -> None:
-    """Three good answers are not enough within ten seconds of the last failure; a failure starts it all anew."""
+def test_extra_probes_end_after_the_target_has_been_healthy_for_a_while() -> None:
+    """Three successes within ten seconds of the last failure are not enough, and a failure starts the wait again."""
     pool = Quarantine(10.0)
     pool.record_result(place(1), bad=True, at=0.0)
     for at in (1.0, 2.0, 3.0, 4.0):
@@ -62,8 +60,7 @@ def test_a_place_leaves_when_it_has_been_well_for_a_while() -> None:
     assert len(pool) == 0
 
 
-def test_keys_that_are_no_more_are_forgotten() -> None:
-    """After a new plan only its keys are asked."""
+def test_keys_that_a_new_plan_lacks_are_forgotten() -> None:
     pool = Quarantine(10.0)
     for number in (1, 2):
         pool.record_result(place(number), bad=True, at=0.0)
@@ -79,21 +76,21 @@ def test_keys_that_are_no_more_are_forgotten() -> None:
 )
 def test_the_budget_holds_however_much_fails(places: int, rate: float, waits: list[float]) -> None:
     """Never more than the rate times the time and one bucket, and the pool is bounded."""
-    pool, now, asked = Quarantine(rate), 1.0, 0
+    pool, now, probes = Quarantine(rate), 1.0, 0
     for number in range(places):
         pool.record_result(place(number), bad=True, at=0.0)
     assert len(pool) == min(places, MAX_QUARANTINED)
     for wait in waits:
         for one in pool.due(now):
-            asked += 1
+            probes += 1
             pool.record_result(one, bad=True, at=now)
         now += wait
-    assert asked <= max(1.0, rate) + rate * (now - 1.0) + 1e-6
+    assert probes <= max(1.0, rate) + rate * (now - 1.0) + 1e-6
 
 
 @given(places=st.integers(2, 20), rounds=st.integers(1, 10))
-def test_all_failed_places_are_asked_evenly(places: int, rounds: int) -> None:
-    """The one that waited longest comes first: no place is asked twice more often than another."""
+def test_all_failed_targets_are_probed_evenly(places: int, rounds: int) -> None:
+    """The one that has waited longest comes first, so no target gets two probes more than another."""
     pool, now = Quarantine(1.0), 1.0
     counts = dict.fromkeys(range(places), 0)
     for number in counts:
@@ -106,45 +103,44 @@ def test_all_failed_places_are_asked_evenly(places: int, rounds: int) -> None:
     assert max(counts.values()) - min(counts.values()) <= 1
 
 
-def test_without_a_budget_nothing_is_kept() -> None:
-    """0 switches it off."""
+def test_a_budget_of_zero_turns_extra_probes_off() -> None:
     pool = Quarantine(0.0)
     pool.record_result(place(1), bad=True, at=0.0)
     assert len(pool) == 0
 
 
-def looks(watch: CloseWatch, start: float, seconds: float) -> list[Confirmation]:
-    """All that is due when somebody asks every tenth of a second."""
+def due_probes(watch: CloseWatch, start: float, seconds: float) -> list[Confirmation]:
+    """Return the probes that are due when polled every tenth of a second."""
     return [look for step in range(int(seconds * 10)) for look in watch.due(start + step / 10)]
 
 
-def test_a_cell_that_failed_is_looked_at_for_a_while() -> None:
-    """Four times a second, until it has been well for over a minute."""
+def test_a_failed_cell_is_watched_for_a_while() -> None:
+    """It is probed four times a second, until it has been healthy for over a minute."""
     watch = CloseWatch(4.0)
-    assert looks(watch, 0.0, 5.0) == []
+    assert due_probes(watch, 0.0, 5.0) == []
     watch.failed(CELLS[0], "a:1", 5.0)
-    assert 38 <= len(looks(watch, 5.0, 10.0)) <= 42
+    assert 38 <= len(due_probes(watch, 5.0, 10.0)) <= 42
     watch.failed(CELLS[0], None, 15.0)
-    assert looks(watch, 14.0 + WATCH_SECONDS, 0.5)
-    assert looks(watch, 15.0 + WATCH_SECONDS, 5.0) == []
+    assert due_probes(watch, 14.0 + WATCH_SECONDS, 0.5)
+    assert due_probes(watch, 15.0 + WATCH_SECONDS, 5.0) == []
     assert len(watch) == 0
 
 
-def test_one_look_in_three_goes_wherever_the_turn_goes() -> None:
-    """Were all at the address that failed, what is as ill elsewhere would be taken for this address's trouble."""
+def test_one_extra_probe_in_three_follows_the_normal_rotation() -> None:
+    """If all went to the failed address, a wider fault would look like that address's own."""
     watch = CloseWatch(4.0)
     watch.failed(CELLS[0], "a:1", 0.0)
-    there = [look.address for look in looks(watch, 0.0, 30.0)]
+    there = [look.address for look in due_probes(watch, 0.0, 30.0)]
     assert set(there) == {"a:1", None}
     assert abs(there.count(None) / len(there) - 1 / 3) < 0.05
 
 
 def test_the_budget_is_for_all_cells_together_and_shared_evenly() -> None:
-    """A large outage is looked at no more often than a small one."""
+    """A large outage gets no more extra probes than a small one."""
     watch = CloseWatch(4.0)
     for cell in CELLS:
         watch.failed(cell, None, 0.0)
-    found = [look.cell for look in looks(watch, 0.0, 30.0)]
+    found = [look.cell for look in due_probes(watch, 0.0, 30.0)]
     assert 115 <= len(found) <= 125
     assert all(abs(found.count(cell) - len(found) / 5) <= 2 for cell in CELLS)
 
@@ -156,8 +152,7 @@ def test_without_a_budget_nothing_is_watched() -> None:
     assert len(watch) == 0
 
 
-def test_one_cell_is_never_asked_in_step() -> None:
-    """There is a pause between two looks, whatever the budget."""
+def test_extra_probes_of_one_cell_always_have_a_pause_between_them() -> None:
     watch = CloseWatch(9.0)
     watch.failed(CELLS[0], None, 0.0)
-    assert len(looks(watch, 0.0, 10.0)) <= 10.0 / WATCH_GAP_SECONDS + 1
+    assert len(due_probes(watch, 0.0, 10.0)) <= 10.0 / WATCH_GAP_SECONDS + 1

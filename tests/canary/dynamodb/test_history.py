@@ -47,7 +47,7 @@ def test_a_strong_read_must_see_the_last_acknowledged_write() -> None:
     assert read(h, None, at=2.0) == "lost_write"
 
 
-def test_a_stale_read_says_by_how_many_milliseconds() -> None:
+def test_a_stale_read_reports_its_age() -> None:
     """Counted from the acknowledgement of the first newer write to the beginning of the read."""
     h = history()
     first = write(h, 0.0)
@@ -59,7 +59,10 @@ def test_a_stale_read_says_by_how_many_milliseconds() -> None:
 
 
 def test_an_eventual_read_may_be_old_within_the_bound_but_not_invented() -> None:
-    """Old and missing are fine until the newer write has been there for the bound; never attempted never is."""
+    """Old or missing values pass until the newer write is older than the bound.
+
+    A value that was never written always fails.
+    """
     h = history()
     first, second = write(h, 0.0), write(h, 1.0)
     assert read(h, first, strong=False, at=BOUND) is None
@@ -82,8 +85,11 @@ def test_a_read_that_started_before_the_acknowledgement_may_miss_it() -> None:
     assert read(h, first, at=2.5) == "stale_read"
 
 
-def test_an_unanswered_write_may_turn_up_late_until_a_write_that_began_after_its_death() -> None:
-    """It may overwrite a later acknowledged write; once it is surely dead, the next acknowledged write ends it for good."""
+def test_an_unanswered_write_may_appear_late_until_a_later_write_rules_it_out() -> None:
+    """It may overwrite a later acknowledged write.
+
+    Once it has certainly expired, the next acknowledged write excludes it.
+    """
     h = history()
     lost = write(h, 0.0, acknowledged=False)
     write(h, 1.0)
@@ -93,8 +99,8 @@ def test_an_unanswered_write_may_turn_up_late_until_a_write_that_began_after_its
     assert read(h, lost, at=LATE + 1) == "stale_read"
 
 
-def test_an_earlier_boot_does_not_confuse() -> None:
-    """Another boot's value is fine until a write of ours that began after all of that boot's writes were dead."""
+def test_a_value_from_an_earlier_boot_is_accepted() -> None:
+    """It passes until a write of ours that began after all of that boot's writes had expired."""
     h = history()
     old = ItemValue(7, "earlier")
     assert read(h, old, at=0.0) is None
@@ -128,7 +134,7 @@ def test_an_unanswered_delete_excuses_a_missing_item() -> None:
     assert read(h, None, at=LATE + 4) is None
 
 
-def test_another_zones_item_is_judged_by_what_was_read_before() -> None:
+def test_another_zones_item_is_checked_against_earlier_reads() -> None:
     """Nothing is known before the first read; after it, older versions are stale and a missing item is lost."""
     writer, reader = history("writer"), history("reader", first=5)
     first, second = write(writer, LATE), write(writer, LATE + 1)
@@ -141,8 +147,8 @@ def test_another_zones_item_is_judged_by_what_was_read_before() -> None:
     assert read(reader, None, at=3.0, own=False) == "lost_write"
 
 
-def test_a_floor_travels_in_the_item() -> None:
-    """A version that its writer had under way when a newer one began may turn up after it, in another zone, too."""
+def test_the_item_carries_the_oldest_version_that_may_still_appear() -> None:
+    """A write that was in flight when a newer one began may appear after it, in another zone too."""
     writer, reader = history("writer"), history("reader")
     slow = writer.begin_write(KEY, at=LATE)
     quick = write(writer, LATE + 1)
@@ -174,8 +180,8 @@ ACTIONS = st.lists(
 
 
 @given(ACTIONS)
-def test_a_linearizable_store_is_never_accused(actions: list[tuple[str, float, int]]) -> None:
-    """Whatever is applied at once, later (while it can be) or never: reads of the current value are right, own and another zone's."""
+def test_a_linearizable_store_always_passes(actions: list[tuple[str, float, int]]) -> None:
+    """Writes are applied at once, late or never, and reads of the current value pass in every zone."""
     writer, reader, register, now = history("w"), history("r"), Register(), 0.0
     deletes_at_all = any(kind == "delete" for kind, _, _ in actions)
     for kind, wait, pick in actions:
@@ -199,7 +205,7 @@ def test_a_linearizable_store_is_never_accused(actions: list[tuple[str, float, i
 
 
 @given(st.lists(st.tuples(st.floats(0.1, 30.0), st.booleans()), min_size=1, max_size=40), st.floats(0.0, BOUND * 0.99))
-def test_replicas_within_the_bound_are_never_accused(writes: list[tuple[float, bool]], lag: float) -> None:
+def test_replicas_within_the_bound_always_pass(writes: list[tuple[float, bool]], lag: float) -> None:
     """An eventual read that is at most the bound behind is right, in the own zone and in another."""
     writer, reader = history("w"), history("r")
     applied: list[tuple[float, ItemValue]] = []
@@ -214,7 +220,7 @@ def test_replicas_within_the_bound_are_never_accused(writes: list[tuple[float, b
 
 
 @given(st.integers(1, 30), st.integers(1, 30), st.floats(1.0, 50.0))
-def test_a_store_that_forgets_an_acknowledged_write_is_always_accused(kept: int, lost: int, gap: float) -> None:
+def test_a_store_that_loses_an_acknowledged_write_always_fails(kept: int, lost: int, gap: float) -> None:
     """Going back by any number of acknowledged writes is seen by the next strong read, in both zones."""
     writer, reader = history("w"), history("r")
     values = [write(writer, LATE + n * gap) for n in range(kept + lost)]

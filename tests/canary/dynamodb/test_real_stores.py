@@ -77,7 +77,7 @@ def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Store]:
 
 
 class Canary:
-    """One host that asks as the worker does, one question at a time."""
+    """One host that probes as the worker does, one request at a time."""
 
     def __init__(self, store: Store, name: str = "az1-canary-1", boot: str = "boot") -> None:
         config = CanaryConfig(endpoints=(EndpointConfig(name="standard", host=store.host, port=store.port, tls=False),))
@@ -86,30 +86,30 @@ class Canary:
         history = WriteHistory(boot, first_version=1000, began=monotonic() - 100)
         self.questions = OperationBuilder(tables(config)[0], me, self.everyone, history)
         network = Network(Component(me.name, me.zone, "canary"), {}, PathMap(config))
-        self.asker = HttpClient(Resolver(None), network, ConnectionPool(), tls_context(None))
+        self.client = HttpClient(Resolver(None), network, ConnectionPool(), tls_context(None))
         self.endpoint = config.endpoints[0]
         self.signer = store.signer
 
     async def ask(self, operation: OperationClass, number: int) -> tuple[str, str]:
         """The request's name, and the reason of a failure (empty: success)."""
         cell = Cell(0, "standard", operation, Connection.POOLED)
-        asked = self.questions.build(cell, ProbeTurn(number, KEYS, monotonic(), int(time() * 1000)))
+        built = self.questions.build(cell, ProbeTurn(number, KEYS, monotonic(), int(time() * 1000)))
         request = AttemptRequest(
             self.endpoint,
             Connection.POOLED,
             0,
-            lambda host: requests.request(asked.request, host, self.signer, time(), call_id="x"),
+            lambda host: requests.request(built.request, host, self.signer, time(), call_id="x"),
             monotonic() + 5,
         )
-        trace = await self.asker.attempt(request)
-        verdict = verdict_of(asked, trace)
-        asked.on_end(not verdict.reason, trace.ended)
+        trace = await self.client.attempt(request)
+        verdict = verdict_of(built, trace)
+        built.on_end(not verdict.reason, trace.ended)
         assert not verdict.reason, (verdict, trace.body)
-        return asked.request.target.rpartition(".")[2], verdict.reason
+        return built.request.target.rpartition(".")[2], verdict.reason
 
 
 @pytest.mark.slow
-async def test_writes_reads_and_deletes_go_round_without_a_complaint(store: Store) -> None:
+async def test_writes_reads_and_deletes_pass(store: Store) -> None:
     """Eight rounds over five keys: main and brief items written, deleted, read strongly and eventually, queried, in batches."""
     canary, seen = Canary(store), set[str]()
     try:
@@ -117,27 +117,26 @@ async def test_writes_reads_and_deletes_go_round_without_a_complaint(store: Stor
             for operation in ("write", "strong_read", "eventual_read", "query", "batch"):
                 seen.add((await canary.ask(OperationClass(operation), number))[0])
     finally:
-        canary.asker.pool.close()
+        canary.client.pool.close()
     assert seen == {"PutItem", "DeleteItem", "GetItem", "Query", "BatchGetItem"}
 
 
 @pytest.mark.slow
-async def test_two_zones_read_each_others_items_without_a_complaint(store: Store) -> None:
-    """What one host wrote, a host of another zone reads whole, again and again."""
+async def test_two_zones_read_each_others_items_successfully(store: Store) -> None:
     writer, reader = Canary(store), Canary(store, "az2-canary-1", "other")
     for number in range(len(KEYS) * 12):
         await writer.ask(OperationClass.WRITE, number)
         await reader.ask(OperationClass.STRONG_READ, number)
         await reader.ask(OperationClass.EVENTUAL_READ, number)
     for canary in (writer, reader):
-        canary.asker.pool.close()
+        canary.client.pool.close()
 
 
 async def test_the_control_plane_describes_and_lists(store: Store) -> None:
     """Two descriptions, then a list."""
     canary = Canary(store)
     names = [(await canary.ask(OperationClass.CONTROL, number))[0] for number in range(3)]
-    canary.asker.pool.close()
+    canary.client.pool.close()
     assert sorted(names) == ["DescribeTable", "DescribeTable", "ListTables"]
 
 
@@ -146,5 +145,5 @@ async def test_transactions_are_written_and_read_whole(tmp_path: Path) -> None:
     with moto() as store:
         canary = Canary(store)
         names = [(await canary.ask(OperationClass.TRANSACTION, number))[0] for number in range(len(KEYS) * 4)]
-        canary.asker.pool.close()
+        canary.client.pool.close()
     assert names == (["TransactWriteItems"] * len(KEYS) + ["TransactGetItems"] * len(KEYS)) * 2

@@ -47,8 +47,8 @@ def taking(*targets: str) -> RejectionTracker[str]:
     return refusals
 
 
-def test_what_nobody_accepts_is_our_own_fault() -> None:
-    """After a moment in which the store could have shown that it takes the key elsewhere."""
+def test_a_key_that_is_rejected_everywhere_is_our_own_fault() -> None:
+    """The verdict waits briefly, in case the store accepts the key elsewhere."""
     refusals = taking(GET)
     assert refusals.hold("a", 10.0, "key_expired", GET)
     assert refusals.overdue(10.0 + WAIT_SECONDS / 2) == []
@@ -56,8 +56,8 @@ def test_what_nobody_accepts_is_our_own_fault() -> None:
     assert refusals.overdue(99.0) == []
 
 
-def test_what_is_accepted_elsewhere_is_the_stores_fault() -> None:
-    """By an attempt that began after the refusal; one that was under way proves nothing."""
+def test_rejecting_a_key_that_is_accepted_elsewhere_is_the_stores_fault() -> None:
+    """The accepted attempt must have begun after the rejection."""
     refusals = taking(GET)
     refusals.hold("a", 10.0, "clock_refused", GET)
     assert refusals.accepted(9.9, PUT) == []
@@ -66,8 +66,8 @@ def test_what_is_accepted_elsewhere_is_the_stores_fault() -> None:
 
 
 @pytest.mark.parametrize("before", [(), (GET,)])
-def test_what_was_refused_until_the_key_was_mended_is_ours(before: tuple[str, ...]) -> None:
-    """The last refusals before the first good answer are no failures: neither of a new canary nor after a spell."""
+def test_rejections_before_the_key_was_fixed_are_our_own_fault(before: tuple[str, ...]) -> None:
+    """The last rejections before the first success are not failures, whether at the start or later."""
     refusals = taking(*before)
     if before:
         refusals.hold("a", 10.0, "key_refused", GET)
@@ -77,7 +77,7 @@ def test_what_was_refused_until_the_key_was_mended_is_ours(before: tuple[str, ..
     assert refusals.overdue(16.0) == [("key_refused", "b")]
 
 
-def test_a_permission_for_one_question_is_none_for_another() -> None:
+def test_permission_for_one_operation_says_nothing_about_another() -> None:
     """GetItem that is allowed does not make ListTables allowed."""
     refusals = taking(GET, LIST_TABLES)
     refusals.hold("a", 10.0, "permission_missing", LIST_TABLES)
@@ -85,7 +85,7 @@ def test_a_permission_for_one_question_is_none_for_another() -> None:
     assert refusals.accepted(11.0, LIST_TABLES) == ["a"]
 
 
-def test_a_table_that_was_never_there_is_ours_to_make_and_one_that_has_vanished_is_an_outage() -> None:
+def test_a_table_that_never_existed_is_a_setup_problem_and_one_that_vanished_is_an_outage() -> None:
     """A list of tables says nothing about this one."""
     refusals = taking(LIST_TABLES)
     refusals.hold("a", 10.0, "table_missing", GET)
@@ -96,13 +96,13 @@ def test_a_table_that_was_never_there_is_ours_to_make_and_one_that_has_vanished_
     assert not refusals.hold("c", 31.0, "http_500", GET)
 
 
-def unobserved(told: FakeCollector) -> list[Unobserved]:
-    return [one for batch in told.batches for one in batch.unobserved if one.reason in OWN_FAULTS]
+def unobserved(collector: FakeCollector) -> list[Unobserved]:
+    return [one for batch in collector.batches for one in batch.unobserved if one.reason in OWN_FAULTS]
 
 
 @pytest.mark.slow
-async def test_a_key_that_expires_fails_nothing_and_is_told() -> None:
-    """From then on nothing is counted of the store, and each attempt is unobserved with the reason."""
+async def test_an_expired_key_is_reported_and_fails_no_probe() -> None:
+    """From then on each attempt is unobserved, with the reason."""
     error = b'{"__type": "com.amazon.coral.service#ExpiredTokenException", "message": "expired"}'
 
     def expired(_target: str, _parameters: dict[str, Any]) -> Any:
@@ -111,11 +111,11 @@ async def test_a_key_that_expires_fails_nothing_and_is_told() -> None:
     async with (
         dns_server() as dns,
         store_server() as store,
-        collector_server() as told,
-        canary(config(dns, store, (told.url,), free_ports()), "az1"),
+        collector_server() as collector,
+        canary(config(dns, store, (collector.url,), free_ports()), "az1"),
     ):
-        await told.until(lambda: bool(told.readings()), 30.0)
+        await collector.until(lambda: bool(collector.readings()), 30.0)
         store.hook = expired
-        await told.until(lambda: len(unobserved(told)) > 10, 30.0)
-    assert {one.reason for one in unobserved(told)} == {"key_expired"}
-    assert {f.reason for one in told.readings() for f in one.failures} <= TIMEOUT_REASONS  # a busy machine's
+        await collector.until(lambda: len(unobserved(collector)) > 10, 30.0)
+    assert {one.reason for one in unobserved(collector)} == {"key_expired"}
+    assert {f.reason for one in collector.readings() for f in one.failures} <= TIMEOUT_REASONS  # a busy machine's

@@ -20,7 +20,7 @@ def body(answer: object) -> bytes:
     return json.dumps(answer).encode()
 
 
-def test_what_was_written_is_read() -> None:
+def test_a_written_item_is_read_back() -> None:
     """Version, boot, floor and clock come back; no item is None."""
     assert responses.parse_get_item(body({"Item": item()}), KEY) == ItemValue(7, "b", 5, 1000)
     assert responses.parse_get_item(b"{}", KEY) is None
@@ -42,7 +42,7 @@ def test_what_was_written_is_read() -> None:
         b"",
     ],
 )
-def test_anything_else_is_refused(answer: bytes) -> None:
+def test_an_altered_item_is_rejected(answer: bytes) -> None:
     """A changed value, a missing attribute, another's item and no JSON are all bad items."""
     with pytest.raises(BadItem):
         responses.parse_get_item(answer, KEY)
@@ -62,7 +62,7 @@ def reason(check: object, *arguments: object) -> str:
     return caught.value.reason
 
 
-def test_a_query_must_be_in_order_without_doubles_and_of_its_key() -> None:
+def test_a_query_result_must_be_ordered_unique_and_of_its_key() -> None:
     """Ascending sort keys of the asked prefix; a page that ends early says how far it goes."""
     main, other = as_item(KEY, WHAT), as_item(OTHER, WHAT)
     found, covered = responses.parse_query(body({"Items": [main, other]}), "pk", "sk/")
@@ -76,7 +76,7 @@ def test_a_query_must_be_in_order_without_doubles_and_of_its_key() -> None:
 
 
 def test_a_batch_holds_each_key_once_or_says_that_it_is_unprocessed() -> None:
-    """Missing items are None; unprocessed keys, doubles and strangers are reasons of their own."""
+    """Missing items are None. Unprocessed, duplicate and unrequested keys each have a reason."""
     main = as_item(KEY, WHAT)
     whole = {"Responses": {"t": [main]}, "UnprocessedKeys": {}}
     assert responses.parse_batch_get(body(whole), "t", (KEY, OTHER)) == {KEY: ItemValue(7, "b", 5, 1000), OTHER: None}

@@ -19,8 +19,8 @@ THROTTLED = FailedAttempt(Outcome.THROTTLED, "throttled", 400)
 
 
 @given(chance=st.floats(0.0, 1.0, exclude_max=True), attempts=st.integers(1, 3), throttled=st.booleans())
-def test_standard_pauses_are_botocores(chance: float, attempts: int, throttled: bool) -> None:
-    """The same pause for the same chance, after a fault and after a throttle."""
+def test_standard_pauses_match_botocore(chance: float, attempts: int, throttled: bool) -> None:
+    """The same random number gives the same pause, after a fault and after a throttle."""
     detector = SimpleNamespace(is_throttling_error_from_context=lambda _: throttled)
     theirs = standard.ExponentialBackoff(
         random=lambda: chance, service_name="dynamodb", throttling_detector=detector
@@ -30,7 +30,7 @@ def test_standard_pauses_are_botocores(chance: float, attempts: int, throttled: 
     assert ours[0] == pytest.approx(theirs)
 
 
-def test_the_numbers_are_botocores() -> None:
+def test_limits_and_costs_match_botocore() -> None:
     """Attempts of both modes, the quota and what retries cost."""
     legacy = json.loads((Path(botocore.__file__).parent / "data" / "_retry.json").read_text(encoding="utf-8"))
     assert legacy["retry"]["dynamodb"]["__default__"]["max_attempts"] == ATTEMPTS["legacy"]
@@ -45,7 +45,7 @@ def test_the_numbers_are_botocores() -> None:
     assert standard.RetryQuotaChecker._THROTTLING_RETRY_COST == 5
 
 
-def test_attempts_end() -> None:
+def test_the_number_of_attempts_is_limited() -> None:
     """Four in standard mode, ten in legacy, or what is configured."""
     for policy, most in ((RetryPolicy("standard"), 4), (RetryPolicy("legacy"), 10), (RetryPolicy("standard", 2), 2)):
         assert policy.pause(most - 1, BROKEN, 0.5) is not None
@@ -58,7 +58,7 @@ def test_legacy_doubles_from_fifty_milliseconds() -> None:
     assert pauses == [(0.05 * 2**n, 0) for n in range(9)]
 
 
-def test_what_is_no_bodys_passing_fault_is_not_retried() -> None:
+def test_permanent_errors_are_not_retried() -> None:
     """Another 4xx, a certificate, a wrong value; a wrong checksum only in legacy mode."""
     for mode in ("standard", "legacy"):
         for tried in (BROKEN, LOST, THROTTLED, FailedAttempt(Outcome.TIMEOUT, "deadline", None)):

@@ -42,7 +42,7 @@ def test_signatures_are_those_of_botocore(body: bytes, at: int, region: str) -> 
     assert ours == botocore_authorization(body, "DynamoDB_20120810.GetItem", at, region)
 
 
-def test_the_day_s_key_is_renewed_at_midnight() -> None:
+def test_the_days_signing_key_is_renewed_at_midnight() -> None:
     """One signer signs rightly on both sides of a UTC midnight, forwards and back."""
     signer = Signer("AKIDEXAMPLE", "secret/with+signs", "local")
     for at in (1_763_855_999, 1_763_856_000, 1_763_855_999):
@@ -58,17 +58,17 @@ def test_a_temporary_keys_token_is_signed_and_sent() -> None:
     signer = Signer("other", "other", "local")
     for token in ("first", "second", None):
         signer.use("AKIDEXAMPLE", "secret/with+signs", token)
-        asked = requests.get("canary", ("pk", "sk"), strong=True)
-        head = requests.request(asked, "dynamodb.local.test:8443", signer, 1_763_856_000.0, call_id="mine").decode()
-        assert botocore_authorization(asked.body, asked.target, 1_763_856_000.0, "local", token) in head
+        request = requests.get("canary", ("pk", "sk"), strong=True)
+        head = requests.request(request, "dynamodb.local.test:8443", signer, 1_763_856_000.0, call_id="mine").decode()
+        assert botocore_authorization(request.body, request.target, 1_763_856_000.0, "local", token) in head
         assert (f"X-Amz-Security-Token: {token}\r\n" in head) == (token is not None)
 
 
-def test_a_request_is_whole_http() -> None:
-    """Content-Length is right and the body is the question's."""
+def test_a_request_is_complete_http() -> None:
+    """Content-Length matches the body."""
     signer = Signer("a", "b", "local")
-    asked = requests.put("canary", ("pk", "sk"), ItemValue(3, "b"))
-    head, _, body = requests.request(asked, "h:1", signer, 1_763_856_000.0, call_id="mine").partition(b"\r\n\r\n")
-    assert body == asked.body
+    request = requests.put("canary", ("pk", "sk"), ItemValue(3, "b"))
+    head, _, body = requests.request(request, "h:1", signer, 1_763_856_000.0, call_id="mine").partition(b"\r\n\r\n")
+    assert body == request.body
     assert f"Content-Length: {len(body)}".encode() in head
     assert head.startswith(b"POST / HTTP/1.1\r\nHost: h:1\r\n")

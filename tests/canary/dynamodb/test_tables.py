@@ -15,8 +15,8 @@ from tests.canary.running.fake_stack import running as canary
 from tests.canary.world import FakeStore, collector_server, config, dns_server, store_server
 
 
-def test_what_an_endpoint_leaves_out_all_share() -> None:
-    """Endpoints of one service, table and key are asked about the same items; the single settings are the default."""
+def test_endpoints_share_the_settings_that_they_omit() -> None:
+    """Endpoints with the same service, table and key probe the same items."""
     own = {"service": "carts", "table": "probe", "access_key_id": "AKIDOTHER", "secret_access_key_file": Path("other")}
     endpoints = (
         EndpointConfig(name="standard", host="a.test"),
@@ -48,15 +48,15 @@ def test_what_an_endpoint_leaves_out_all_share() -> None:
         ("alternator.example", "local"),
     ],
 )
-def test_an_aws_endpoint_says_its_region(host: str, region: str) -> None:
+def test_an_aws_endpoint_implies_its_region(host: str, region: str) -> None:
     """Unless it is configured."""
     endpoints = (EndpointConfig(name="it", host=host),)
     assert tables(CanaryConfig(endpoints=endpoints))[0].key.region == region
     assert tables(CanaryConfig(endpoints=endpoints, signing_region="mine"))[0].key.region == "mine"
 
 
-def test_canaries_of_two_regions_write_no_item_of_one_another() -> None:
-    """Set up alike, beside two replicas of one global table; or beside the same, in regions of their own."""
+def test_canaries_of_two_regions_write_different_items() -> None:
+    """They have the same settings, and probe either two replicas of a global table or the same table."""
     hosts = ("dynamodb.eu-west-1.amazonaws.com", "dynamodb.us-east-1.amazonaws.com")
     named = {
         tables(CanaryConfig(region=region, endpoints=(EndpointConfig(name="standard", host=host),)))[0].region
@@ -66,26 +66,26 @@ def test_canaries_of_two_regions_write_no_item_of_one_another() -> None:
     assert len(named) == 4
 
 
-async def test_what_earlier_versions_have_left_is_removed_once_nobody_writes_it(
+async def test_items_of_earlier_versions_are_removed_once_nobody_writes_them(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Items whose names do not begin with the region; a canary that is not updated yet keeps its own."""
     monkeypatch.setattr(old_items, "LOOK_SECONDS", 0.05)
     left, kept = ("canary-0", "az1-canary-1/standard/fresh/main"), ("canary-0", "az1-canary-1/standard/pooled/main")
-    async with dns_server() as dns, store_server() as store, collector_server() as told:
+    async with dns_server() as dns, store_server() as store, collector_server() as collector:
         for key, days in ((left, 8), (kept, 1)):
             store.items[key] = as_item(key, ItemValue(1, "boot", written_ms=int((time.time() - days * 86400) * 1000)))
-        async with canary(config(dns, store, (told.url,), free_ports())):
-            await told.until(lambda: left not in store.items)
+        async with canary(config(dns, store, (collector.url,), free_ports())):
+            await collector.until(lambda: left not in store.items)
             assert kept in store.items
             store.items[kept] = as_item(kept, ItemValue(1, "boot"))
-            await told.until(lambda: kept not in store.items)
+            await collector.until(lambda: kept not in store.items)
 
 
 @pytest.mark.slow
-async def test_each_service_is_asked_about_its_own_table_and_counted_under_its_name() -> None:
+async def test_each_service_is_probed_at_its_own_table_and_counted_under_its_name() -> None:
     """Two stores, two tables, two access keys, one host; one that is down holds up no other."""
-    async with dns_server() as dns, store_server() as first, store_server() as second, collector_server() as told:
+    async with dns_server() as dns, store_server() as first, store_server() as second, collector_server() as collector:
         own = {"tls": False, "addresses": ("127.77.4.1",)}
         endpoints = (
             EndpointConfig(name="one", host="one.test", port=first.port, service="carts", **own),
@@ -101,22 +101,22 @@ async def test_each_service_is_asked_about_its_own_table_and_counted_under_its_n
             EndpointConfig(name="down", host="down.test", port=9, service="dead", **own),
         )
         alone = {"endpoints": endpoints, "zones": ("az1",), "hosts_per_zone": 1}
-        async with canary(config(dns, first, (told.url,), free_ports(), **alone), "az1"):
+        async with canary(config(dns, first, (collector.url,), free_ports(), **alone), "az1"):
 
             def counted() -> set[tuple[str, str | None]]:
-                return {(one.series.table, one.series.endpoint) for one in told.readings()}
+                return {(one.series.table, one.series.endpoint) for one in collector.readings()}
 
             expected = {("carts/canary", "one"), ("users/probe", "two"), ("dead/canary", "down")}
-            await told.until(lambda: counted() == expected, 30.0)
-    refused = {f.table for one in told.readings() for f in one.failures if f.reason == "connect_refused"}
+            await collector.until(lambda: counted() == expected, 30.0)
+    refused = {f.table for one in collector.readings() for f in one.failures if f.reason == "connect_refused"}
     assert refused == {"dead/canary"}
-    good = {one.series.table for one in told.readings() if one.counts.get(Outcome.SUCCESS)}
+    good = {one.series.table for one in collector.readings() if one.counts.get(Outcome.SUCCESS)}
     assert good == {"carts/canary", "users/probe"}
-    assert {one.series.operation for one in told.readings()} >= {OperationClass.WRITE, OperationClass.STRONG_READ}
-    assert (asked_of(first), asked_of(second)) == ({("canary", "fivenines")}, {("probe", "TWO")})
+    assert {one.series.operation for one in collector.readings()} >= {OperationClass.WRITE, OperationClass.STRONG_READ}
+    assert (requests_to(first), requests_to(second)) == ({("canary", "fivenines")}, {("probe", "TWO")})
 
 
-def asked_of(store: FakeStore) -> set[tuple[str, str]]:
+def requests_to(store: FakeStore) -> set[tuple[str, str]]:
     """Tables and access keys."""
     return {
         (parameters["TableName"], headers["authorization"].partition("Credential=")[2].partition("/")[0])

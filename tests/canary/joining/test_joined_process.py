@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-async def scene(tmp_path, monkeypatch):
+async def centre_and_canary(tmp_path, monkeypatch):
     monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
     async with collector_server() as collector:
         centre = Centre(tmp_path / "centre", collector.url)
@@ -39,18 +39,18 @@ async def scene(tmp_path, monkeypatch):
             )
 
 
-def service(scene, every, **settings):
-    return {"url": scene.shop.url(), "every": every, "within": "30s", **settings}
+def service(centre_and_canary, every, **settings):
+    return {"url": centre_and_canary.shop.url(), "every": every, "within": "30s", **settings}
 
 
-async def test_reloads_add_checks_at_once_and_leave_the_others_alone(scene):
-    collector, services = scene.collector, {"rare": service(scene, "24h")}
-    assign(scene.centre, services)
-    async with scene.centre.running(), scene.canary() as canary:
+async def test_reloads_add_checks_at_once_and_leave_the_others_alone(centre_and_canary):
+    collector, services = centre_and_canary.collector, {"rare": service(centre_and_canary, "24h")}
+    assign(centre_and_canary.centre, services)
+    async with centre_and_canary.centre.running(), centre_and_canary.canary() as canary:
         await until(lambda: counts(collector, level=Level.CONFIRM))
         for number in range(3):
-            services[f"new{number}"] = service(scene, "24h")
-            digest = assign(scene.centre, services)
+            services[f"new{number}"] = service(centre_and_canary, "24h")
+            digest = assign(centre_and_canary.centre, services)
             await until(lambda digest=digest: digest in [report.digest for report in reports(collector)])
             await until(lambda: len(counts(collector, level=Level.CONFIRM)) == len(services))
         assert list(counts(collector, level=Level.CONFIRM).values()) == [1, 1, 1, 1]
@@ -60,7 +60,7 @@ async def test_reloads_add_checks_at_once_and_leave_the_others_alone(scene):
     assert not any(batch.unobserved for batch in collector.batches)
 
 
-async def test_a_probe_in_flight_outlasts_a_reload_that_removes_its_check(scene):
+async def test_a_probe_in_flight_outlasts_a_reload_that_removes_its_check(centre_and_canary):
     arrived, release = asyncio.Event(), asyncio.Event()
 
     async def respond(reader, writer):
@@ -71,87 +71,108 @@ async def test_a_probe_in_flight_outlasts_a_reload_that_removes_its_check(scene)
         writer.close()
 
     with contextlib.closing(await asyncio.start_server(respond, "127.0.0.1", port := free_port())):
-        assign(scene.centre, {"slow": {"url": f"http://127.0.0.1:{port}/", "every": "24h", "within": "60s"}})
-        async with scene.centre.running(), scene.canary():
+        assign(
+            centre_and_canary.centre, {"slow": {"url": f"http://127.0.0.1:{port}/", "every": "24h", "within": "60s"}}
+        )
+        async with centre_and_canary.centre.running(), centre_and_canary.canary():
             await arrived.wait()
-            assign(scene.centre, {"other": service(scene, "24h", **{"from": "local"})})
-            await until(lambda: [report for report in reports(scene.collector) if report.checks == 0])
+            assign(centre_and_canary.centre, {"other": service(centre_and_canary, "24h", **{"from": "local"})})
+            await until(lambda: [report for report in reports(centre_and_canary.collector) if report.checks == 0])
             release.set()
-            await until(lambda: [reading for reading in scene.collector.readings() if reading.failures])
+            await until(lambda: [reading for reading in centre_and_canary.collector.readings() if reading.failures])
 
 
-async def test_it_resumes_while_the_centre_is_away_and_loses_no_result(scene):
-    assign(scene.centre, {"shop": service(scene, "0.2s")})
-    async with scene.centre.running(), scene.canary():
-        await until(lambda: counts(scene.collector))
-    async with scene.canary() as canary:
-        await until(lambda: scene.folder.status().queued_batches > 1)
+async def test_it_resumes_while_the_centre_is_away_and_loses_no_result(centre_and_canary):
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "0.2s")})
+    async with centre_and_canary.centre.running(), centre_and_canary.canary():
+        await until(lambda: counts(centre_and_canary.collector))
+    async with centre_and_canary.canary() as canary:
+        await until(lambda: centre_and_canary.folder.status().queued_batches > 1)
         await until(lambda: "results wait on disk" in canary.lines[-1])
-        assert not scene.folder.status().connected
-        spooled = scene.shop.asked - 1  # one may have been in flight at the stop
-        async with scene.centre.running():
-            assign(scene.centre, {"shop": service(scene, "0.2s", **{"from": "local"})})
+        assert not centre_and_canary.folder.status().connected
+        spooled = centre_and_canary.shop.asked - 1  # one may have been in flight at the stop
+        async with centre_and_canary.centre.running():
+            assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "0.2s", **{"from": "local"})})
             await until(lambda: canary.lines[-1].endswith("running 0 checks"))
-            await until(lambda: counts(scene.collector, level=None).total() >= max(spooled, scene.shop.asked - 1))
-            assert counts(scene.collector, level=None).total() <= scene.shop.asked
-    assert len({batch.host for batch in scene.collector.batches}) == 1
+            await until(
+                lambda: (
+                    counts(centre_and_canary.collector, level=None).total()
+                    >= max(spooled, centre_and_canary.shop.asked - 1)
+                )
+            )
+            assert counts(centre_and_canary.collector, level=None).total() <= centre_and_canary.shop.asked
+    assert len({batch.host for batch in centre_and_canary.collector.batches}) == 1
 
 
-async def test_a_revoked_canary_stops_and_forgets_its_checks(scene):
-    assign(scene.centre, {"shop": service(scene, "1s")})
-    async with scene.centre.running(), scene.canary() as canary:
-        await until(lambda: scene.folder.last_contact().assignment)
-        scene.centre.remove("far")
+async def test_a_revoked_canary_stops_and_forgets_its_checks(centre_and_canary):
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "1s")})
+    async with centre_and_canary.centre.running(), centre_and_canary.canary() as canary:
+        await until(lambda: centre_and_canary.folder.last_contact().assignment)
+        centre_and_canary.centre.remove("far")
         with pytest.RaisesGroup(pytest.RaisesExc(JoinError, match="(?s)was revoked.*stopped probing")):
             await canary
-    assert scene.folder.last_contact().assignment is None
+    assert centre_and_canary.folder.last_contact().assignment is None
 
 
 @pytest.mark.parametrize("ahead", [3600, -3600])
-async def test_results_carry_the_centres_time(scene, monkeypatch, ahead):
+async def test_results_carry_the_centres_time(centre_and_canary, monkeypatch, ahead):
     wrong = SimpleNamespace(**vars(time) | {"time": lambda: time.time() + ahead})
     for module in ("canary.joining.centre_clock", "canary.client.clock"):
         monkeypatch.setattr(f"{module}.time", wrong)
-    assign(scene.centre, {"shop": service(scene, "1s")})
-    async with scene.centre.running(), scene.canary() as canary:
-        await until(lambda: counts(scene.collector) and reports(scene.collector))
-    assert reports(scene.collector)[-1].clock_offset_seconds == pytest.approx(ahead, abs=60)
-    assert all(abs(reading.at - time.time()) < 300 for reading in scene.collector.readings())
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "1s")})
+    async with centre_and_canary.centre.running(), centre_and_canary.canary() as canary:
+        await until(lambda: counts(centre_and_canary.collector) and reports(centre_and_canary.collector))
+    assert reports(centre_and_canary.collector)[-1].clock_offset_seconds == pytest.approx(ahead, abs=60)
+    assert all(abs(reading.at - time.time()) < 300 for reading in centre_and_canary.collector.readings())
     assert any(("ahead of" if ahead > 0 else "behind") in line for line in canary.lines)
 
 
-async def test_a_check_runs_once_its_secret_appears(scene, tmp_path, monkeypatch):
+async def test_a_check_runs_once_its_secret_appears(centre_and_canary, tmp_path, monkeypatch):
     monkeypatch.setattr("canary.joining.process.RETRY_SECONDS", 0.0)
-    assign(scene.centre, {"shop": service(scene, "1s", token_file=str(tmp_path / "secret"))})
-    async with scene.centre.running(), scene.canary() as canary:
-        (unusable,) = (await until(lambda: reports(scene.collector)))[0].unusable
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "1s", token_file=str(tmp_path / "secret"))})
+    async with centre_and_canary.centre.running(), centre_and_canary.canary() as canary:
+        (unusable,) = (await until(lambda: reports(centre_and_canary.collector)))[0].unusable
         assert unusable.reason == "secret_missing"
         assert canary.lines[-1].startswith(f"cannot run {unusable.check}: ")
         (tmp_path / "secret").write_text("word")
-        await until(lambda: counts(scene.collector) and not reports(scene.collector)[-1].unusable_count)
+        await until(
+            lambda: counts(centre_and_canary.collector) and not reports(centre_and_canary.collector)[-1].unusable_count
+        )
 
 
-async def test_a_gateway_that_is_named_later_takes_over_without_counting_twice(scene, tmp_path, monkeypatch):
+async def test_a_gateway_that_is_named_later_takes_over_without_counting_twice(
+    centre_and_canary, tmp_path, monkeypatch
+):
     async with collector_server() as second_collector:
         second = Centre(tmp_path / "second", second_collector.url)
-        second.folder.update_registry(lambda registry: registry.with_secret("far", scene.token.secret, time.time()))
-        services = {"shop": service(scene, "0.2s")}
-        for centre in (scene.centre, second):
+        second.folder.update_registry(
+            lambda registry: registry.with_secret("far", centre_and_canary.token.secret, time.time())
+        )
+        services = {"shop": service(centre_and_canary, "0.2s")}
+        for centre in (centre_and_canary.centre, second):
             assign(centre, services)
-        async with second.running(), scene.canary() as canary:
-            async with scene.centre.running():
-                await until(lambda: counts(scene.collector))
+        async with second.running(), centre_and_canary.canary() as canary:
+            async with centre_and_canary.centre.running():
+                await until(lambda: counts(centre_and_canary.collector))
                 name_gateway(monkeypatch, GatewayAddress(second.url, token_of(second, "").pin))
-                assign(scene.centre, services | {"blog": service(scene, "24h")})
-                second.board.honour(scene.centre.board.grants.all())  # as the exchange within a pair does
-                await until(lambda: scene.folder.last_contact().other_gateways)
+                assign(centre_and_canary.centre, services | {"blog": service(centre_and_canary, "24h")})
+                second.board.honour(centre_and_canary.centre.board.grants.all())  # as the exchange within a pair does
+                await until(lambda: centre_and_canary.folder.last_contact().other_gateways)
             await until(lambda: counts(second_collector))
             assert not any("removed" in line for line in canary.lines)
-            assign(second, {"shop": service(scene, "24h")})
+            assign(second, {"shop": service(centre_and_canary, "24h")})
             await until(lambda: "removed" in canary.lines[-1])
-            async with scene.centre.running():  # it may have a batch in doubt
-                await until(lambda: counts(scene.collector, second_collector, level=None).total() >= scene.shop.asked)
-                assert counts(scene.collector, second_collector, level=None).total() == scene.shop.asked
+            async with centre_and_canary.centre.running():  # it may have a batch in doubt
+                await until(
+                    lambda: (
+                        counts(centre_and_canary.collector, second_collector, level=None).total()
+                        >= centre_and_canary.shop.asked
+                    )
+                )
+                assert (
+                    counts(centre_and_canary.collector, second_collector, level=None).total()
+                    == centre_and_canary.shop.asked
+                )
 
 
 def name_gateway(monkeypatch, address):
@@ -159,31 +180,39 @@ def name_gateway(monkeypatch, address):
     monkeypatch.setattr(routes, "AssignmentUpdate", lambda **fields: update(**fields | {"other_gateways": (address,)}))
 
 
-async def test_two_hosts_of_a_location_probe_a_table_that_is_added_later(scene):
-    assign(scene.centre, {"shop": service(scene, "24h")})
-    async with store_server() as store, scene.centre.running(), scene.canary("one"), scene.canary("two"):
-        await until(lambda: len({batch.host for batch in scene.collector.batches}) == 2)
+async def test_two_hosts_of_a_location_probe_a_table_that_is_added_later(centre_and_canary):
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "24h")})
+    async with (
+        store_server() as store,
+        centre_and_canary.centre.running(),
+        centre_and_canary.canary("one"),
+        centre_and_canary.canary("two"),
+    ):
+        await until(lambda: len({batch.host for batch in centre_and_canary.collector.batches}) == 2)
         for table in ("first", "second"):
             services = {table: {"dynamodb": f"http://{ADDRESSES[0]}:{store.port}"}}
-            assign(scene.centre, services, canary={"cadence_seconds": 0.5, "deadline_seconds": 30})
+            assign(centre_and_canary.centre, services, canary={"cadence_seconds": 0.5, "deadline_seconds": 30})
 
             def writers(table=table):
                 return {
                     reading.series.host
-                    for reading in scene.collector.readings()
+                    for reading in centre_and_canary.collector.readings()
                     if reading.series.operation is OperationClass.WRITE and reading.series.table.startswith(table)
                     if reading.counts.get(Outcome.SUCCESS)
                 }
 
             await until(lambda: len(writers()) == 2)
-    assert not [failure for reading in scene.collector.readings() for failure in reading.failures]
+    assert not [failure for reading in centre_and_canary.collector.readings() for failure in reading.failures]
     assert {sort_key.split("/")[2] for _, sort_key in store.items} == writers()
 
 
-async def test_the_health_port_is_ready_once_checks_run(scene):
-    assign(scene.centre, {"shop": service(scene, "0.2s")})
+async def test_the_health_port_is_ready_once_checks_run(centre_and_canary):
+    assign(centre_and_canary.centre, {"shop": service(centre_and_canary, "0.2s")})
     url = f"http://127.0.0.1:{(port := free_port())}"
-    async with scene.canary(health_address=("127.0.0.1", port)) as canary, aiohttp.ClientSession(url) as session:
+    async with (
+        centre_and_canary.canary(health_address=("127.0.0.1", port)) as canary,
+        aiohttp.ClientSession(url) as session,
+    ):
 
         async def get(path):
             async with session.get(path) as response:
@@ -191,10 +220,13 @@ async def test_the_health_port_is_ready_once_checks_run(scene):
 
         await until(lambda: canary.lines)
         assert [(await get(path))[0] for path in ("/live", "/ready", "/faults")] == [200, 503, 404]
-        async with scene.centre.running():
-            await until(lambda: counts(scene.collector))
-            assign(scene.centre, {"blog": service(scene, "0.2s"), "shop": service(scene, "0.2s")})
-            await until(lambda: len(counts(scene.collector)) == 2)
+        async with centre_and_canary.centre.running():
+            await until(lambda: counts(centre_and_canary.collector))
+            assign(
+                centre_and_canary.centre,
+                {"blog": service(centre_and_canary, "0.2s"), "shop": service(centre_and_canary, "0.2s")},
+            )
+            await until(lambda: len(counts(centre_and_canary.collector)) == 2)
         assert (await get("/ready"))[0] == 200
         samples = [line.rpartition(" ")[0] for line in (await get("/metrics"))[1].splitlines() if line[0] != "#"]
     assert any(sample.startswith("canary_probe_attempts_total") for sample in samples)

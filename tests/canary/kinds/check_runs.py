@@ -84,17 +84,17 @@ async def site(tls: ssl.SSLContext | None = None) -> AsyncIterator[Site]:
 
 
 @contextlib.asynccontextmanager
-async def talker(
+async def tcp_server(
     greeting: bytes = b"", answer: bytes = b"", hold: bool = False
 ) -> AsyncIterator[tuple[int, list[bytes]]]:
-    """A TCP server that greets, answers what it hears, and hangs up unless it is to ``hold``."""
-    heard: list[bytes] = []
+    """Run a TCP server that greets, replies to what it receives, and hangs up unless it is to ``hold``."""
+    received: list[bytes] = []
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError):
             writer.write(greeting)
             if answer:
-                heard.append(await reader.read(1000))
+                received.append(await reader.read(1000))
                 writer.write(answer)
             if hold:
                 await reader.read()
@@ -102,6 +102,6 @@ async def talker(
 
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
     try:
-        yield server.sockets[0].getsockname()[1], heard
+        yield server.sockets[0].getsockname()[1], received
     finally:
         server.close()

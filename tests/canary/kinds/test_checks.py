@@ -19,7 +19,7 @@ from canary.kinds.registry import CanarySection
 from canary.kinds.runner import CheckRunner
 from canary.kinds.tls import TlsCheck
 from fivenines_core.wire.observation import Phase
-from tests.canary.kinds.check_runs import HOST, check, run, site, talker
+from tests.canary.kinds.check_runs import HOST, check, run, site, tcp_server
 from tests.canary.world import certificate, dns_server
 
 
@@ -42,7 +42,7 @@ from tests.canary.world import certificate, dns_server
         ({"max_body_bytes": 5}, "body_too_large"),
     ],
 )
-async def test_http_answers_are_checked(expected: dict[str, Any], reason: str) -> None:
+async def test_http_responses_are_checked(expected: dict[str, Any], reason: str) -> None:
     """Status set, header patterns, JSON paths, body texts and patterns, size: each with its own reason."""
     async with site() as served:
         wanted = check(kind="http", url=f"http://127.0.0.1:{served.port}/health?deep=1", **expected)
@@ -70,8 +70,11 @@ def gzipped(content: bytes) -> bytes:
         ("gzip", gzipped(b"all well" + bytes(5000)), "body_too_large"),
     ],
 )
-async def test_what_a_body_says_is_looked_at_and_not_how_it_was_packed(coding: str, packed: bytes, reason: str) -> None:
-    """Nothing but identity is asked for; a page that is kept compressed is read, within the same bound; where only the status matters, it may be anything."""
+async def test_a_body_is_checked_whatever_its_compression(coding: str, packed: bytes, reason: str) -> None:
+    """Only identity is requested, but a compressed page is read within the same limit.
+
+    If only the status matters, any encoding passes.
+    """
     async with site() as served:
         served.headers, served.body = {"Content-Encoding": coding}, packed
         url = f"http://127.0.0.1:{served.port}/"
@@ -82,16 +85,16 @@ async def test_what_a_body_says_is_looked_at_and_not_how_it_was_packed(coding: s
 
 @pytest.mark.parametrize("pooled", [False, True])
 async def test_a_huge_page_fails_only_where_its_body_matters(pooled: bool) -> None:
-    """A shop whose front page has three megabytes is well."""
+    """A shop with a front page of three megabytes is healthy."""
     async with site() as served:
         served.body = b"all well" + bytes(3_000_000)
-        asked = {"kind": "http", "url": f"http://127.0.0.1:{served.port}/", "pooled": pooled}
-        assert (await run(check(**asked)))[0] == ""
-        assert (await run(check(**asked, expect_headers={"x-state": "well"})))[0] == ""
-        assert (await run(check(**asked, expect_body=["all well"])))[0] == ""
+        settings = {"kind": "http", "url": f"http://127.0.0.1:{served.port}/", "pooled": pooled}
+        assert (await run(check(**settings)))[0] == ""
+        assert (await run(check(**settings, expect_headers={"x-state": "well"})))[0] == ""
+        assert (await run(check(**settings, expect_body=["all well"])))[0] == ""
         for needs_the_rest in ({"expect_body": "further down"}, {"lacks": "error"}, {"expect_body_pattern": "well *$"}):
-            assert (await run(check(**asked, **needs_the_rest)))[0] == "body_too_large"
-        assert (await run(check(**asked, max_body_bytes=5000)))[0] == "body_too_large"
+            assert (await run(check(**settings, **needs_the_rest)))[0] == "body_too_large"
+        assert (await run(check(**settings, max_body_bytes=5000)))[0] == "body_too_large"
 
 
 @pytest.mark.parametrize(
@@ -106,9 +109,9 @@ async def test_a_huge_page_fails_only_where_its_body_matters(pooled: bool) -> No
     ],
 )
 @pytest.mark.parametrize("pooled", [False, True])
-async def test_an_answer_without_a_length_ends_with_its_connection(answer: bytes, reason: str, pooled: bool) -> None:
-    """One that says its length, or has not said all its headers, was cut."""
-    async with talker(answer=answer) as (port, _):
+async def test_a_response_without_a_length_ends_with_its_connection(answer: bytes, reason: str, pooled: bool) -> None:
+    """One that ends before its declared length, or within its headers, was cut off."""
+    async with tcp_server(answer=answer) as (port, _):
         url = f"http://127.0.0.1:{port}/"
         assert (await run(check(kind="http", url=url, expect_body=["all well"], pooled=pooled)))[0] == reason
 
@@ -152,8 +155,8 @@ async def test_a_pooled_check_follows_its_name_to_another_address() -> None:
         resolver.close()
 
 
-async def test_a_name_that_nobody_answers_for_does_not_keep_a_pooled_check_at_its_old_address() -> None:
-    """The other name is found anew while the dead one's lookup still hangs."""
+async def test_a_hanging_lookup_does_not_keep_a_pooled_check_at_its_old_address() -> None:
+    """The other name is resolved again while the first lookup still hangs."""
     async with dns_server() as dns, dns_server() as dead, site() as served:
         dns.addresses["shop.test"], dead.mode = ["127.0.0.1"], "silent"
         checks = [
@@ -175,7 +178,7 @@ async def test_a_name_that_nobody_answers_for_does_not_keep_a_pooled_check_at_it
         resolver.close()
 
 
-async def test_addresses_of_a_check_are_asked_in_turn_under_the_name_of_its_url(tmp_path: Path) -> None:
+async def test_addresses_of_a_check_are_probed_in_turn_under_the_name_of_its_url(tmp_path: Path) -> None:
     """Host header, SNI and the certificate's name stay the URL's; the trace says which address it was."""
     context, authority = certificate(tmp_path, hosts=("shop.test",))
     async with site(context) as served:
@@ -186,8 +189,8 @@ async def test_addresses_of_a_check_are_asked_in_turn_under_the_name_of_its_url(
         )
         for pooled in (False, True):
             wanted = check(kind="http", url=url, pooled=pooled, **shared)
-            (good, well), (refused, bad) = [await runner.run(wanted, n, monotonic() + 10) for n in (0, 1)]
-            assert (well.reason, good.address) == ("", f"127.0.0.1:{served.port}")
+            (good, good_trace), (refused, bad) = [await runner.run(wanted, n, monotonic() + 10) for n in (0, 1)]
+            assert (good_trace.reason, good.address) == ("", f"127.0.0.1:{served.port}")
             assert (bad.reason, refused.address) == ("connect_refused", f"127.0.0.9:{served.port}")
             assert served.requests[-1][1]["host"] == f"shop.test:{served.port}"
         tls = check(kind="tls", host="shop.test", port=served.port, min_days=0, **shared)
@@ -196,7 +199,7 @@ async def test_addresses_of_a_check_are_asked_in_turn_under_the_name_of_its_url(
 
 
 async def test_http_failures_have_the_phase_in_which_they_happened(tmp_path: Path) -> None:
-    """Nobody listens, no certificate to trust, an unknown name: the same words as for the store's probes."""
+    """A closed port, an untrusted certificate and an unknown name have the same reasons as for the store's probes."""
     context, authority = certificate(tmp_path, hosts=("127.0.0.1",))
     async with site(context) as served, dns_server() as dns:
         url = f"https://127.0.0.1:{served.port}/"
@@ -210,21 +213,21 @@ async def test_http_failures_have_the_phase_in_which_they_happened(tmp_path: Pat
 
 async def test_tcp_connects_sends_and_expects() -> None:
     """Connecting is enough unless something is expected; another answer, an early end and silence differ."""
-    async with talker(b"220 mail ready\r\n", hold=True) as (port, _):
+    async with tcp_server(b"220 mail ready\r\n", hold=True) as (port, _):
         assert (await run(check(kind="tcp", host="127.0.0.1", port=port)))[0] == ""
         assert (await run(check(kind="tcp", host="127.0.0.1", port=port, expect="^220 ")))[0] == ""
         silent = check(kind="tcp", host="127.0.0.1", port=port, expect="^250 ")
         assert (await run(silent, seconds=2.0))[:2] == ("deadline", Phase.WAIT)
-    async with talker(answer=b"+PONG\r\n") as (port, heard):
-        asked = {"kind": "tcp", "host": "127.0.0.1", "port": port, "send": "PING\r\n"}
-        assert (await run(check(**asked, expect="PONG")))[0] == ""
-        assert heard == [b"PING\r\n"]
-        assert (await run(check(**asked, expect="OK")))[:2] == ("answer_mismatch", Phase.SEMANTIC)
+    async with tcp_server(answer=b"+PONG\r\n") as (port, received):
+        settings = {"kind": "tcp", "host": "127.0.0.1", "port": port, "send": "PING\r\n"}
+        assert (await run(check(**settings, expect="PONG")))[0] == ""
+        assert received == [b"PING\r\n"]
+        assert (await run(check(**settings, expect="OK")))[:2] == ("answer_mismatch", Phase.SEMANTIC)
     assert (await run(check(kind="tcp", host="127.0.0.1", port=9)))[:2] == ("connect_refused", Phase.TCP)
 
 
-async def test_tls_tells_days_left_and_what_is_wrong_with_the_chain(tmp_path: Path) -> None:
-    """Enough days are fine, too few are a warning beside the success, none at all is a failure; so are authority and name."""
+async def test_tls_reports_the_days_left_and_problems_with_the_chain(tmp_path: Path) -> None:
+    """Few days are a warning beside the success. Expiry, a wrong authority and a wrong name are failures."""
     for days, reason, warning in (
         (30.0, "", None),
         (1.0, "", "certificate_expires_soon"),
@@ -242,17 +245,17 @@ async def test_tls_tells_days_left_and_what_is_wrong_with_the_chain(tmp_path: Pa
                 assert (await run(check(**values)))[0] == "certificate_unknown_ca"
                 wrong_name = check(**values, ca_file=authority, server_name="other.test")
                 assert (await run(wrong_name))[0] == "certificate_wrong_host"
-    async with talker(b"not tls at all") as (port, _):
+    async with tcp_server(b"not tls at all") as (port, _):
         assert (await run(check(kind="tls", host="127.0.0.1", port=port)))[:2] == ("tls_error", Phase.TLS)
 
 
-@pytest.mark.parametrize(("life", "least"), [(398.0, 14.0), (90.0, 14.0), (45.0, 7.5), (6.0, 1.0)])
-def test_a_certificate_may_have_as_few_days_left_as_its_life_allows(life: float, least: float) -> None:
-    """A short-lived one never has two weeks; what is configured counts as it is."""
+@pytest.mark.parametrize(("lifetime", "least"), [(398.0, 14.0), (90.0, 14.0), (45.0, 7.5), (6.0, 1.0)])
+def test_the_expiry_warning_adapts_to_a_short_lived_certificate(lifetime: float, least: float) -> None:
+    """Such a certificate never has two weeks left. A configured limit applies as it is."""
     values = {"kind": "tls", "host": "shop.test"}
     for wanted, expected in ((check(**values), least), (check(**values, min_days=30), 30.0)):
         assert isinstance(wanted, TlsCheck)
-        assert (default_min_days(life) if wanted.min_days is None else wanted.min_days) == expected
+        assert (default_min_days(lifetime) if wanted.min_days is None else wanted.min_days) == expected
 
 
 @pytest.mark.parametrize(
@@ -276,8 +279,8 @@ def test_a_certificate_may_have_as_few_days_left_as_its_life_allows(life: float,
         ("silent", {}, "dns_timeout"),
     ],
 )
-async def test_dns_answers_are_checked(mode: str, expected: dict[str, Any], reason: str) -> None:
-    """Response code, records and their number; an answer that was cut is asked for again over TCP."""
+async def test_dns_responses_are_checked(mode: str, expected: dict[str, Any], reason: str) -> None:
+    """The response code, the records and their number count. A truncated response is retried over TCP."""
     async with dns_server() as dns:
         dns.mode = mode
         seconds = 0.3 if mode == "silent" else 10.0
@@ -289,8 +292,7 @@ async def test_dns_answers_are_checked(mode: str, expected: dict[str, Any], reas
         assert (await run(own, seconds=seconds))[0] == reason
 
 
-async def test_a_sick_hosts_checks_hang_like_its_probes() -> None:
-    """The faults of the drills reach generic checks as well."""
+async def test_a_host_fault_makes_checks_hang_like_table_probes() -> None:
     fault = Fault.model_validate({"kind": "canary_sick", "canary": HOST.name})
     async with site() as served:
         wanted = check(kind="tcp", host="127.0.0.1", port=served.port)

@@ -75,7 +75,7 @@ def read_children(task):
     return []
 
 
-def test_a_command_does_not_get_the_canary_s_token(monkeypatch):
+def test_a_command_does_not_get_the_canarys_token(monkeypatch):
     monkeypatch.setenv("FIVENINES_TOKEN", "private")
     assert reasons_in("""services: {job: {run: 'test -z "$FIVENINES_TOKEN"'}}""") == ["ok"]
 

@@ -17,7 +17,7 @@ from tests.ports import free_port
 
 
 @pytest.mark.parametrize(("days", "expected"), [(3, "ok"), (-1, "certificate_expired"), (None, "starttls_refused")])
-async def test_smtp(tmp_path, days, expected):
+async def test_starttls_works_with_smtp(tmp_path, days, expected):
     mail = issue(tmp_path, "mail", days=days or 1)
     context = mail.server_context() if days else None
     server = await asyncio.get_running_loop().create_server(
@@ -42,7 +42,7 @@ async def test_smtp(tmp_path, days, expected):
     ],
     ids=lambda value: str(value)[:20],
 )
-def test_dialogues(tmp_path, *, protocol, greeting, command, reply, detail):
+def test_starttls_follows_each_protocols_dialogue(tmp_path, *, protocol, greeting, command, reply, detail):
     mail = issue(tmp_path, "mail")
 
     def handle(sock):
@@ -68,7 +68,7 @@ def test_the_protocol_sets_the_default_port():
 
 @pytest.mark.peer
 @pytest.mark.slow
-def test_postgres():
+def test_starttls_works_with_postgres():
     initdb = Path(program("initdb", *glob.glob("/usr/lib/postgresql/*/bin/initdb"))).resolve()  # noqa: PTH207
     user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses root
     with tempfile.TemporaryDirectory() as name:

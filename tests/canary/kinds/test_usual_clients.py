@@ -50,7 +50,7 @@ def postgres():
         (f"crowded:{SECRET}", "shop", "too_many_connections"),
     ],
 )
-def test_postgres(postgres, login, path, expected):
+def test_the_postgres_check_agrees_with_psql(postgres, login, path, expected):
     assert_as_psql(expected, f"postgres://{login}@127.0.0.1:{postgres.port}/{path.format(postgres.folder)}")
 
 
@@ -80,7 +80,9 @@ def pgbouncer(postgres, setting):
         ("client_login_timeout = 0.5", SECRET, "down", {}, "not_ready"),
     ],
 )
-def test_pgbouncer(postgres, *, setting, password, database, settings, expected):
+def test_the_postgres_check_agrees_with_psql_behind_pgbouncer(
+    postgres, *, setting, password, database, settings, expected
+):
     with pgbouncer(postgres, setting) as port:
         assert_as_psql(expected, f"postgres://monitor:{password}@127.0.0.1:{port}/{database}", **settings)
 
@@ -89,7 +91,7 @@ def assert_as_redis_cli(expected, url, command="PING"):
     assert_both(expected, ["redis-cli", "-e", "-u"], url, *command.split(), command=command)
 
 
-def test_redis(tmp_path):
+def test_the_redis_check_agrees_with_redis_cli(tmp_path):
     port = free_port()
     url = f"redis://default:{SECRET}@127.0.0.1:{port}/2"
     with redis_server(tmp_path, port, "--requirepass", PASSWORD, "--maxmemory", 1):
@@ -100,7 +102,7 @@ def test_redis(tmp_path):
     assert_as_redis_cli("connect_refused", url)
 
 
-def test_redis_behind_twemproxy(tmp_path):
+def test_the_redis_check_agrees_with_redis_cli_behind_twemproxy(tmp_path):
     port, backend, file = free_port(), free_port(), tmp_path / "proxy.yml"
     file.write_text(f"pool:\n  listen: 127.0.0.1:{port}\n  redis: true\n  servers:\n    - 127.0.0.1:{backend}:1\n")
     url = f"redis://127.0.0.1:{port}"
@@ -112,7 +114,7 @@ def test_redis_behind_twemproxy(tmp_path):
         assert_as_redis_cli("query_failed", url, "GET a")
 
 
-def test_nginx(tmp_path):
+def test_the_http_check_agrees_with_curl_on_nginx(tmp_path):
     port, curl = free_port(), ["curl", "-qfsSL", "--noproxy", "*"]
     site = f"""server {{ listen 127.0.0.1:{port};
         location /picky {{ if ($http_accept = "") {{ return 406; }} return 200; }}

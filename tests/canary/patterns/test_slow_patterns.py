@@ -65,7 +65,7 @@ def test_ordinary_searches_stay_on_the_loop(pattern, text):
     ],
     ids=lambda value: value[:12],
 )
-def test_slow_searches_leave_it(pattern, text):
+def test_slow_searches_leave_the_loop(pattern, text):
     assert max_steps(pattern, text) > TURN_STEPS
 
 
@@ -95,7 +95,7 @@ def test_a_search_on_the_loop_is_quick(pattern, piece):
     ("pattern", "text"),
     [(r"(?<=-)(?P<w>\w+)(x)?-\1", "-m²-m²\udc80"), (r"(a)\1{e}", "aa"), (rb"(\xff+)\1\w?", b"\xff\xff\xe9")],
 )
-async def test_a_helper_finds_what_re_finds(pattern, text):
+async def test_the_helper_process_finds_what_re_finds(pattern, text):
     assert max_steps(pattern, text) > TURN_STEPS
     assert await BoundedSearch("it", monotonic() + 60)(pattern, text) == await search_here(pattern, text)
 

@@ -17,7 +17,7 @@ from tests.canary.reporting.spool_samples import series
 
 
 def config_of(folder: Path, url: str) -> CanaryConfig:
-    """One host of one zone that asks one endpoint."""
+    """Return the settings of one host in one zone that probes one endpoint."""
     return CanaryConfig(
         zones=("z",),
         hosts_per_zone=1,
@@ -29,7 +29,7 @@ def config_of(folder: Path, url: str) -> CanaryConfig:
 
 
 async def main(folder: Path, url: str) -> None:
-    """One life."""
+    """Run until killed."""
     config = config_of(folder, url)
     (host,) = hosts(config)
     way = build_result_transport(config, host, f"{time.time_ns():x}", lambda: None)

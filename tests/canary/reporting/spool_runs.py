@@ -10,8 +10,8 @@ from canary.reporting.spool_files import DiskStore
 STREAMS = ("a", "b")
 
 
-def asked(content: BatchContent) -> int:
-    """How many probes it tells of."""
+def probe_count(content: BatchContent) -> int:
+    """Return the number of probes in a batch."""
     return sum(sum(r.counts.values()) for r in content.readings) + sum(u.count for u in content.unobserved)
 
 
@@ -27,7 +27,7 @@ class Ledger:
         batch = bound.batch
         identity = (batch.host, batch.boot, batch.sequence)
         if identity not in self.batches:
-            self.batches[identity] = asked(BatchContent(batch.readings, batch.unobserved))
+            self.batches[identity] = probe_count(BatchContent(batch.readings, batch.unobserved))
             self.seconds.update({r.at: sum(r.counts.values()) for r in batch.readings})
 
     def has_no_holes(self) -> bool:
@@ -43,7 +43,7 @@ def kill(store: DiskStore) -> None:
     store._lock.close()
 
 
-def life(store: DiskStore, boot: str, streams: tuple[str, ...] = STREAMS) -> Spool:
+def start_spool(store: DiskStore, boot: str, streams: tuple[str, ...] = STREAMS) -> Spool:
     return Spool("h", "z", boot, streams, store=store, earlier=store.earlier)
 
 

@@ -12,7 +12,7 @@ CELL = Cell(0, "standard", OperationClass.WRITE, Connection.POOLED)
 
 
 def test_attempts_calls_and_times_have_their_names_labels_and_cumulative_buckets() -> None:
-    """Counts by outcome, a histogram of good attempts only, calls apart, lateness of all."""
+    """Attempts are counted by outcome, calls separately, and the histogram holds only successes."""
     metrics = Metrics(CollectorRegistry())
     figures = metrics.stats_for(CELL)
     for milliseconds in (0.5, 3.0, 9999.0):

@@ -16,7 +16,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, UnusableCheck
 from fivenines_core.wire.codec import Batch, encode_batch
 from fivenines_core.wire.series import Health
-from tests.canary.reporting.transports import until, way
+from tests.canary.reporting.transports import transport_rig, until
 from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import collector_server
 from tests.collector.samples import make_batch
@@ -62,7 +62,7 @@ async def test_an_older_collector_gets_the_results_without_the_report():
 async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path):
     batch = make_batch()
     batch = make_batch(health=replace(HEALTH, host=batch.host, zone=batch.zone, at=batch.sent_at, report=REPORT))
-    async with way("jetstream", tmp_path) as link, link.collector() as client:
+    async with transport_rig("jetstream", tmp_path) as link, link.collector() as client:
         assert await link.offer(batch) is SendResult.TAKEN
         entries = []
 

@@ -55,7 +55,7 @@ async def test_failures_of_one_moment_share_a_batch_and_do_not_wait() -> None:
         assert len(collector.batches[-1].readings) == 3
 
 
-async def test_a_lost_answer_is_sent_again_with_the_same_identity() -> None:
+async def test_a_batch_whose_response_was_lost_is_resent_with_the_same_id() -> None:
     """The collector sees the same number twice and the next one once."""
     async with collector_server() as collector:
         collector.lose_answers = 2
@@ -91,7 +91,7 @@ async def test_a_refused_batch_does_not_block_those_after_it() -> None:
 
 
 async def test_an_older_collector_gets_every_failure_without_its_attributes() -> None:
-    """It refuses a batch with an unknown field, and a failure that is lost would never page."""
+    """It rejects a batch with an unknown field, and a lost failure would never page."""
     failures = [observation(1.0), replace(observation(2.0), attributes={"body": ',"attributes":null'})]
     for knows_attributes, expected in ((True, failures), (False, [observation(1.0), observation(2.0)])):
         async with collector_server() as collector, reporting(collector.url) as (tally, reporter):
@@ -104,7 +104,7 @@ async def test_an_older_collector_gets_every_failure_without_its_attributes() ->
         assert not any(batch.unobserved for batch in collector.batches)
 
 
-async def test_a_lost_answer_holds_nothing_else_back() -> None:
+async def test_a_lost_response_delays_no_other_batch() -> None:
     """With two collectors the batch in doubt goes to the first again; a failure observed meanwhile reaches the second at once."""
     async with collector_server() as first, collector_server() as second:
         async with reporting(first.url, second.url) as (tally, reporter):
@@ -122,21 +122,20 @@ async def test_a_lost_answer_holds_nothing_else_back() -> None:
         assert [r.at for r in second.readings()] == [2]
 
 
-async def test_a_collector_that_answers_again_gets_its_hosts_back() -> None:
-    """After a pause in which it was busy, the preferred collector is asked again and not the other."""
-    async with collector_server() as home, collector_server() as other:
-        home.statuses = [503] * 2
-        async with reporting(home.url, other.url):
+async def test_the_preferred_collector_is_used_again_once_it_responds() -> None:
+    async with collector_server() as preferred, collector_server() as other:
+        preferred.statuses = [503] * 2
+        async with reporting(preferred.url, other.url):
             await other.until(lambda: bool(other.batches))
-            home.statuses = []
-            await home.until(lambda: bool(home.batches), seconds=8.0)
+            preferred.statuses = []
+            await preferred.until(lambda: bool(preferred.batches), seconds=8.0)
             before = len(other.batches)
-            await home.until(lambda: len(home.batches) >= 3)
+            await preferred.until(lambda: len(preferred.batches) >= 3)
             assert len(other.batches) <= before + 1
 
 
-async def test_what_was_not_sent_at_the_end_is_in_the_spool(tmp_path: Path) -> None:
-    """An orderly end writes down what nobody has taken, the second under way included; the next life sends it."""
+async def test_unsent_results_are_spooled_at_shutdown(tmp_path: Path) -> None:
+    """This includes the current second, and the next run sends them."""
     async with collector_server() as collector:
         store = DiskStore(tmp_path / "h", max_bytes=1 << 20)
         async with reporting("http://127.0.0.1:9", store=store) as (tally, _):
@@ -148,8 +147,7 @@ async def test_what_was_not_sent_at_the_end_is_in_the_spool(tmp_path: Path) -> N
         assert [r.at for r in collector.readings()] == [1]
 
 
-async def test_certificates_are_shown_and_asked_for(tmp_path: Path) -> None:
-    """A collector with mutual TLS takes a batch from a canary with a certificate of its authority, and from no other."""
+async def test_mutual_tls_accepts_only_canaries_with_a_valid_certificate(tmp_path: Path) -> None:
     ours, theirs = Authority(tmp_path, "ours"), Authority(tmp_path, "theirs")
     certificate, key = ours.issue("collector")
     config = CollectorConfig(

@@ -22,14 +22,14 @@ def spool(**changes: Any) -> Spool:
 
 
 def taken(queue: Spool, now: float = 0.0, stream: int = 0) -> Batch:
-    """What the stream is to offer now; there must be something."""
+    """Return the stream's next offer, which must exist."""
     bound = queue.next(now, stream)
     assert bound is not None
     return bound.batch
 
 
-def test_what_is_counted_in_an_account_is_told_once() -> None:
-    """An account outlives flushes: each tells what came since the one before, and many open seconds are told early."""
+def test_an_accounts_counts_are_reported_once() -> None:
+    """Each flush reports what was added since the previous one, and many open seconds are reported early."""
     tally = ResultCounts()
     account = tally.new_counter(series())
     account.success(7.2, 0)
@@ -76,7 +76,7 @@ def test_a_batch_stays_the_same_until_it_is_acknowledged() -> None:
 
 
 def test_health_alone_makes_a_batch() -> None:
-    """A host with nothing to tell still says how it is, with the newest verdict."""
+    """A host without results still sends its latest health verdict."""
     queue = spool()
     for at in (1.0, 2.0):
         queue.add(BatchContent(), Health(host="h", zone="z", at=at, recused=False))
@@ -88,17 +88,17 @@ def test_health_alone_makes_a_batch() -> None:
 
 
 @given(st.lists(st.sampled_from(["add", "failures", "next", "acknowledge"]), max_size=200))
-def test_numbers_have_no_holes_and_every_probe_is_told_once(actions: list[str]) -> None:
-    """With a tiny bound and any order of events, sent + given up = what was added, and numbers have no holes."""
-    queue, added, told, numbers = spool(store=MemoryStore(8000)), 0, 0, []
+def test_sequence_numbers_have_no_gaps_and_every_probe_is_reported_once(actions: list[str]) -> None:
+    """With a tiny limit and any order of events, sent plus dropped equals added."""
+    queue, added, reported, numbers = spool(store=MemoryStore(8000)), 0, 0, []
 
     def acknowledge() -> None:
-        nonlocal told
+        nonlocal reported
         bound = queue.next(0.0)
         if bound is not None:
             batch = bound.batch
             numbers.append(batch.sequence)
-            told += sum(sum(r.counts.values()) for r in batch.readings) + sum(u.count for u in batch.unobserved)
+            reported += sum(sum(r.counts.values()) for r in batch.readings) + sum(u.count for u in batch.unobserved)
             queue.acknowledge()
 
     for at, action in enumerate(actions):
@@ -112,7 +112,7 @@ def test_numbers_have_no_holes_and_every_probe_is_told_once(actions: list[str]) 
             acknowledge()
     while len(queue) or not queue.idle:
         acknowledge()
-    assert told == added
+    assert reported == added
     assert numbers == list(range(1, len(numbers) + 1))
 
 

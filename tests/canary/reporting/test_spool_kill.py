@@ -18,39 +18,41 @@ ROOT = Path(__file__).resolve().parents[3]
 
 @pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.end_to_end
-async def test_a_killed_canary_loses_only_what_its_next_life_tells_as_a_gap(tmp_path: Path) -> None:
-    """Seven lives, the collector losing answers, busy or away among them: nothing twice, no gap that is not told."""
-    dice = random.Random(4)
+async def test_a_killed_canary_loses_only_what_it_reports_as_a_gap_after_its_restart(tmp_path: Path) -> None:
+    """In seven runs the collector loses responses, is busy or is down. Nothing is counted twice."""
+    rng = random.Random(4)
     async with collector_server() as collector:
         for _ in range(6):
-            collector.lose_answers = dice.choice((0, 0, 2))
-            collector.statuses = dice.choice(([], [], [503] * 30))
-            await live(tmp_path, collector, seconds=dice.uniform(0.7, 2.2))
+            collector.lose_answers = rng.choice((0, 0, 2))
+            collector.statuses = rng.choice(([], [], [503] * 30))
+            await run_until_killed(tmp_path, collector, seconds=rng.uniform(0.7, 2.2))
         collector.lose_answers, collector.statuses = 0, []
         seen, _ = record(tmp_path)
-        await live(tmp_path, collector, seconds=4.0)
-        told = Counter({r.at: 0 for r in collector.readings()})
+        await run_until_killed(tmp_path, collector, seconds=4.0)
+        reported = Counter({r.at: 0 for r in collector.readings()})
         for reading in collector.readings():
-            told[reading.at] += sum(reading.counts.values())
+            reported[reading.at] += sum(reading.counts.values())
         _, gaps = record(tmp_path)
     assert sum(seen.values()) > 1000
-    assert {at: told[at] - n for at, n in seen.items() if told[at] > n and at < max(seen)} == {}, "counted twice"
-    missing = [at for at, n in seen.items() if told[at] < n]
+    assert {at: reported[at] - n for at, n in seen.items() if reported[at] > n and at < max(seen)} == {}, (
+        "counted twice"
+    )
+    missing = [at for at, n in seen.items() if reported[at] < n]
     assert [at for at in missing if not any(int(since) <= at <= until for since, until in gaps)] == []
     down = sum(u.count for b in collector.batches for u in b.unobserved if u.reason == "canary_down")
     assert down > 0
     assert {u.reason for b in collector.batches for u in b.unobserved} == {"canary_down"}
 
 
-async def live(folder: Path, collector: FakeCollector, *, seconds: float) -> None:
-    """One life, killed after so many seconds of observing."""
-    lives = len(record(folder)[1])
+async def run_until_killed(folder: Path, collector: FakeCollector, *, seconds: float) -> None:
+    """Run the canary, and kill it after so many seconds."""
+    runs = len(record(folder)[1])
     child = await asyncio.create_subprocess_exec(
         sys.executable, "-m", "tests.canary.reporting.spool_child", str(folder), collector.url, cwd=ROOT
     )
     try:
         async with asyncio.timeout(30):
-            while len(record(folder)[1]) == lives:
+            while len(record(folder)[1]) == runs:
                 await asyncio.sleep(0.02)
         await asyncio.sleep(seconds)
         assert child.returncode is None
@@ -60,7 +62,7 @@ async def live(folder: Path, collector: FakeCollector, *, seconds: float) -> Non
 
 
 def record(folder: Path) -> tuple[Counter[int], list[tuple[float, float]]]:
-    """What was observed in each second, and the gaps that the lives told: since when, until when."""
+    """Return what was observed in each second, and the start and end of each reported gap."""
     seen, gaps = Counter[int](), []
     path = folder / "record"
     for line in path.read_text().splitlines() if path.exists() else ():
@@ -72,8 +74,8 @@ def record(folder: Path) -> tuple[Counter[int], list[tuple[float, float]]]:
     return seen, gaps
 
 
-def test_what_was_missed_is_counted_by_the_schedule(tmp_path: Path) -> None:
-    """An hour away: every cell's probes, by five minutes, as many as its cadence asks; a moment away: none or one."""
+def test_missed_probes_are_counted_from_the_schedule(tmp_path: Path) -> None:
+    """An hour's absence gives each cell's planned probes in five-minute intervals. A moment's gives none or one."""
     config = config_of(tmp_path, "http://a")
     (host,) = hosts(config)
     rows = missed_probes(config, host, 1, since=1_000_200.0, until=1_003_800.0)
@@ -90,8 +92,8 @@ def test_what_was_missed_is_counted_by_the_schedule(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_longer_than_the_ledger_takes_is_not_told(tmp_path: Path) -> None:
-    """A host that was off for a month tells of six days."""
+def test_a_gap_is_cut_to_what_the_ledger_accepts(tmp_path: Path) -> None:
+    """A host that was off for a month reports six days."""
     config = config_of(tmp_path, "http://a")
     (host,) = hosts(config)
     rows = missed_probes(config, host, 1, since=0.0, until=30 * 86400.0)

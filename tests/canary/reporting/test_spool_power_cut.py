@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from canary.reporting.spool_files import DiskStore
-from tests.canary.reporting.spool_runs import Ledger, drain, kill, life
+from tests.canary.reporting.spool_runs import Ledger, drain, kill, start_spool
 from tests.canary.reporting.spool_samples import second
 
 
-class Platter:
-    """What fsync(2) has promised of all below ``root``: a file's content and a folder's names, each as of its own last sync."""
+class SyncRecorder:
+    """Records what fsync(2) has made durable below ``root``: each file's content and each folder's names."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
@@ -42,19 +42,19 @@ def test_reports_survive_a_power_cut(tmp_path: Path, monkeypatch: pytest.MonkeyP
     """What waits in the queue and what was offered are both there afterwards, in a spool whose folders were new."""
     before, after = tmp_path / "before", tmp_path / "after"
     before.mkdir()
-    platter = Platter(before)
-    monkeypatch.setattr(os, "fsync", platter.sync)
-    monkeypatch.setattr(os, "fdatasync", platter.sync)
+    recorder = SyncRecorder(before)
+    monkeypatch.setattr(os, "fsync", recorder.sync)
+    monkeypatch.setattr(os, "fdatasync", recorder.sync)
     store = DiskStore(before / "spool" / "host", max_bytes=1 << 20, fsync=True)
-    spool = life(store, "b1", ("a",))
+    spool = start_spool(store, "b1", ("a",))
     spool.add(second(1), None, 1.0)
     assert spool.next(1.0, 0) is not None
     spool.failed(0, doubtful=True)
     for at in (2, 3):
         spool.add(second(at), None, float(at))
-    platter.restore(after)
+    recorder.restore(after)
     kill(store)
     store, ledgers = DiskStore(after / "spool" / "host", max_bytes=1 << 20), {"a": Ledger()}
-    drain(life(store, "b2", ("a",)), ledgers, 9.0)
+    drain(start_spool(store, "b2", ("a",)), ledgers, 9.0)
     kill(store)
     assert ledgers["a"].seconds == {1: 1, 2: 1, 3: 1}

@@ -14,7 +14,7 @@ from canary.reporting.spool import FAILOVER_SECONDS, Spool
 from canary.reporting.spool_files import DiskStore
 from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
-from tests.canary.reporting.spool_runs import STREAMS, Ledger, asked, drain, kill, life
+from tests.canary.reporting.spool_runs import STREAMS, Ledger, drain, kill, probe_count, start_spool
 from tests.canary.reporting.spool_samples import second
 
 
@@ -51,7 +51,7 @@ def test_a_batch_in_doubt_waits_for_its_collector_and_the_rest_goes_on() -> None
     assert spool.next(1.1, 0) is None
 
 
-def test_what_was_surely_not_taken_goes_to_the_other_stream() -> None:
+def test_a_batch_that_was_certainly_not_accepted_moves_to_the_other_stream() -> None:
     """A refused connection delays nothing: the batch moves, and its number is used again for the next one."""
     spool = Spool("h", "z", "b", STREAMS)
     spool.add(second(1, failures=1), None)
@@ -88,8 +88,8 @@ def test_a_stream_that_takes_too_long_is_passed_over() -> None:
     assert spool.next(FAILOVER_SECONDS * 2, 1) is not None
 
 
-def test_a_batch_long_in_doubt_is_told_as_unobserved_by_the_other_stream_and_leaves_no_hole() -> None:
-    """After the limit its counts go out as in_doubt; should its collector come back, it gets the number without contents."""
+def test_a_batch_long_in_doubt_is_reported_as_unobserved_and_leaves_no_gap() -> None:
+    """The other stream sends its counts as in_doubt. If its collector returns, it gets the number without contents."""
     spool = Spool("h", "z", "b", STREAMS, doubt_seconds=900)
     ledgers = {"a": Ledger(), "b": Ledger()}
     spool.add(second(1, failures=2), None)
@@ -101,15 +101,14 @@ def test_a_batch_long_in_doubt_is_told_as_unobserved_by_the_other_stream_and_lea
     emptied = spool.next(901.0, 0)
     assert emptied is not None
     assert (emptied.batch.sequence, emptied.batch.readings, emptied.batch.unobserved) == (1, (), ())
-    told = spool.next(901.0, 1)
-    assert told is not None
-    assert [(u.reason, u.count) for u in told.batch.unobserved] == [("in_doubt", 3)]
+    reported = spool.next(901.0, 1)
+    assert reported is not None
+    assert [(u.reason, u.count) for u in reported.batch.unobserved] == [("in_doubt", 3)]
     drain(spool, ledgers, 902.0)
     assert ledgers["a"].has_no_holes()
 
 
-def test_with_one_collector_a_batch_in_doubt_waits_for_ever() -> None:
-    """There is nobody else to tell."""
+def test_with_one_collector_a_batch_in_doubt_waits_forever() -> None:
     spool = Spool("h", "z", "b", ("a",))
     spool.add(second(1), None)
     assert spool.next(0.0, 0) is not None
@@ -119,9 +118,9 @@ def test_with_one_collector_a_batch_in_doubt_waits_for_ever() -> None:
     assert kept.batch.readings
 
 
-def test_the_next_life_offers_under_the_old_identity(disk: Callable[..., DiskStore]) -> None:
-    """What was offered goes again to the same collector with its old boot and number; what waited gets a new one."""
-    spool = life(disk(), "b1")
+def test_a_restarted_canary_resends_under_the_old_id(disk: Callable[..., DiskStore]) -> None:
+    """An offered batch goes to the same collector with its old boot and number. A waiting one gets a new id."""
+    spool = start_spool(disk(), "b1")
     spool.add(second(1), None, 1.0)
     first = spool.next(1.0, 0)
     assert first is not None
@@ -130,8 +129,8 @@ def test_the_next_life_offers_under_the_old_identity(disk: Callable[..., DiskSto
     spool.add(second(2), None, 2.0)
     store = disk()
     assert store.last_at == 2.0
-    reborn = life(store, "b2")
-    again, waited = reborn.next(3.0, 0), reborn.next(3.0, 1)
+    restarted = start_spool(store, "b2")
+    again, waited = restarted.next(3.0, 0), restarted.next(3.0, 1)
     assert again is not None
     assert again.batch == first.batch
     assert waited is not None
@@ -139,32 +138,35 @@ def test_the_next_life_offers_under_the_old_identity(disk: Callable[..., DiskSto
 
 
 def test_batches_of_a_collector_that_is_no_longer_configured_are_in_doubt(disk: Callable[..., DiskStore]) -> None:
-    """Nobody can answer for them: they are told as unobserved."""
-    spool = life(disk(), "b1")
+    """They are reported as unobserved."""
+    spool = start_spool(disk(), "b1")
     spool.add(second(1), None, 1.0)
     assert spool.next(1.0, 0) is not None
-    reborn = life(disk(), "b2", ("elsewhere",))
-    told = reborn.next(2.0, 0)
-    assert told is not None
-    assert [(u.reason, u.count) for u in told.batch.unobserved] == [("in_doubt", 1)]
-    reborn.acknowledge()
+    restarted = start_spool(disk(), "b2", ("elsewhere",))
+    reported = restarted.next(2.0, 0)
+    assert reported is not None
+    assert [(u.reason, u.count) for u in reported.batch.unobserved] == [("in_doubt", 1)]
+    restarted.acknowledge()
     assert disk().earlier == []
 
 
-def test_what_the_bound_drops_is_counted(disk: Callable[..., DiskStore]) -> None:
-    """A collector away for long: the disk stays bounded, the newest is kept, and every probe is told as seen or as unobserved."""
+def test_results_dropped_at_the_limit_are_counted(disk: Callable[..., DiskStore]) -> None:
+    """While the collector is away the spool stays bounded and keeps the newest.
+
+    Every probe is reported as seen or unobserved.
+    """
     limit = 256 * 1024
     store = disk(limit)
-    spool, ledgers = life(store, "b1", ("a",)), {"a": Ledger()}
+    spool, ledgers = start_spool(store, "b1", ("a",)), {"a": Ledger()}
     added = 0
     spool.failed(0, doubtful=False)
     for at in range(1500):
         content = second(at, failures=2)
-        added += asked(content)
+        added += probe_count(content)
         spool.add(content, None, float(at))
         assert store.bytes_on_disk <= limit + 64 * 1024
     store = disk(limit)  # killed meanwhile
-    spool = life(store, "b2", ("a",))
+    spool = start_spool(store, "b2", ("a",))
     drain(spool, ledgers, 2000.0)
     assert sum(ledgers["a"].batches.values()) == added
     seen = sum(ledgers["a"].seconds.values())
@@ -175,7 +177,7 @@ def test_what_the_bound_drops_is_counted(disk: Callable[..., DiskStore]) -> None
 
 def test_a_torn_record_ends_its_file_and_nothing_else(disk: Callable[..., DiskStore], tmp_path: Path) -> None:
     """Half a record at the end of a segment is as if it had not been written."""
-    spool = life(disk(), "b1")
+    spool = start_spool(disk(), "b1")
     for stream in (0, 1):
         spool.failed(stream, doubtful=False)
     for at in (1, 2, 3):
@@ -187,17 +189,17 @@ def test_a_torn_record_ends_its_file_and_nothing_else(disk: Callable[..., DiskSt
 
 
 def test_two_canaries_cannot_share_a_spool(disk: Callable[..., DiskStore], tmp_path: Path) -> None:
-    """The second is told what to do."""
+    """The error says what to do."""
     disk()
     with pytest.raises(OSError, match="in use by another canary"):
         DiskStore(tmp_path / "host", max_bytes=1 << 20)
 
 
-def test_a_disk_that_takes_nothing_costs_no_report(tmp_path: Path) -> None:
+def test_an_unwritable_disk_loses_no_report(tmp_path: Path) -> None:
     """Without a folder to write to, contents wait in memory."""
     store = DiskStore(tmp_path / "host", max_bytes=1 << 20)
     shutil.rmtree(tmp_path / "host")
-    spool, ledgers = life(store, "b1", ("a",)), {"a": Ledger()}
+    spool, ledgers = start_spool(store, "b1", ("a",)), {"a": Ledger()}
     spool.failed(0, doubtful=False)
     for at in range(5):
         spool.add(second(at), None, float(at))
@@ -239,27 +241,30 @@ ACTIONS = st.lists(
 @pytest.mark.parametrize("on_disk", [False, True], ids=["memory", "disk"])
 @settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(actions=ACTIONS)
-def test_the_union_of_the_ledgers_is_what_was_seen(
+def test_the_ledgers_together_hold_every_result_once(
     disk: Callable[..., DiskStore], actions: list[tuple[str, int]], *, on_disk: bool
 ) -> None:
-    """Any order of offers, lost answers, refusals and deaths: each probe is in one ledger, once; a killed life says until when."""
+    """This holds for any order of offers, lost responses, rejections and crashes.
+
+    A killed run reports how far it got.
+    """
     ledgers = {name: Ledger() for name in STREAMS}
-    lives = 1
+    runs = 1
     store: SpoolStorage = disk(fresh=True) if on_disk else MemoryStore()
     spool = Spool("h", "z", "life1", STREAMS, store=store)
     now, added, refused = 0.0, Counter[int](), 0
     for action, stream in actions:
         now += 0.1
         if action == "kill" and isinstance(store, DiskStore):
-            lives += 1
+            runs += 1
             store = disk()
-            told = store.last_at or 0.0
-            added = Counter({at: n for at, n in added.items() if at <= told or at in ledgers_seconds(ledgers)})
-            spool = life(store, f"life{lives}")
+            reported = store.last_at or 0.0
+            added = Counter({at: n for at, n in added.items() if at <= reported or at in ledgers_seconds(ledgers)})
+            spool = start_spool(store, f"life{runs}")
         elif action in ("add", "storm"):
             now = float(int(now) + 1)
             content = second(int(now), failures=3 if action == "storm" else 0)
-            added[int(now)] += asked(content)
+            added[int(now)] += probe_count(content)
             spool.add(content, None, now)
         elif action == "wait":
             now += 1.0

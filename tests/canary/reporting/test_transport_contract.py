@@ -11,15 +11,15 @@ from canary.reporting.transport import SendResult
 from fivenines_core.wire.codec import Batch, encode
 from fivenines_core.wire.observation import Outcome
 from tests.canary.reporting.ledger_counts import holds
-from tests.canary.reporting.transports import WAYS, Way, way
+from tests.canary.reporting.transports import WAYS, TransportRig, transport_rig
 from tests.collector.samples import Client, make_batch
 
 pytestmark = pytest.mark.peer("nats-server")
 
 
 @pytest.fixture(params=WAYS)
-async def one(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Way]:
-    async with way(request.param, tmp_path) as found:
+async def one(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[TransportRig]:
+    async with transport_rig(request.param, tmp_path) as found:
         yield found
 
 
@@ -31,7 +31,7 @@ async def unobserved(client: Client) -> list[tuple[str, int]]:
     return sorted((row["reason"], row["count"]) for row in rows)
 
 
-async def test_an_offer_that_is_taken_is_in_the_ledger(one: Way) -> None:
+async def test_an_accepted_batch_is_in_the_ledger(one: TransportRig) -> None:
     """Three attempts are three attempts, whole failures included."""
     async with one.collector() as client:
         assert await one.offer(make_batch(1)) is SendResult.TAKEN
@@ -40,7 +40,7 @@ async def test_an_offer_that_is_taken_is_in_the_ledger(one: Way) -> None:
         assert row.counts == {Outcome.SUCCESS: 2, Outcome.UNREACHABLE: 1}
 
 
-async def test_the_same_batch_offered_again_is_taken_and_changes_nothing(one: Way) -> None:
+async def test_a_repeated_batch_is_accepted_and_changes_nothing(one: TransportRig) -> None:
     """Its identity is host, boot and number, however often it comes, also after the ledger was closed meanwhile."""
     batch = make_batch(1)
     async with one.collector() as client:
@@ -53,7 +53,7 @@ async def test_the_same_batch_offered_again_is_taken_and_changes_nothing(one: Wa
         await holds(client, 6)
 
 
-async def test_numbers_may_come_in_any_order(one: Way) -> None:
+async def test_numbers_may_come_in_any_order(one: TransportRig) -> None:
     """A batch that waited for long is still counted."""
     async with one.collector() as client:
         for sequence in (3, 1, 2):
@@ -61,16 +61,15 @@ async def test_numbers_may_come_in_any_order(one: Way) -> None:
         await holds(client, 9)
 
 
-async def test_two_boots_of_a_host_have_their_own_numbers(one: Way) -> None:
-    """The next life's batch 1 is not the last one's."""
+async def test_two_boots_of_a_host_have_their_own_numbers(one: TransportRig) -> None:
     async with one.collector() as client:
         for boot in ("b1", "b2", "b2.1"):
             assert await one.offer(make_batch(1, boot=boot)) is SendResult.TAKEN
         await holds(client, 9)
 
 
-async def test_with_nobody_there_an_offer_is_not_taken_and_later_is(one: Way) -> None:
-    """Without server or collector the canary is told so within seconds, and nothing is left half sent."""
+async def test_an_offer_fails_while_nothing_listens_and_succeeds_later(one: TransportRig) -> None:
+    """The canary learns of the failure within seconds, and nothing is left half sent."""
     if one.nats is not None:
         await one.nats.kill()
     batch = make_batch(1)
@@ -85,10 +84,10 @@ async def test_with_nobody_there_an_offer_is_not_taken_and_later_is(one: Way) ->
         await holds(client, 3)
 
 
-async def test_a_batch_that_may_not_be_believed_is_told_as_unobserved(one: Way) -> None:
-    """Readings from next week are refused; the count of its probes is not lost.
+async def test_an_implausible_batch_is_reported_as_unobserved(one: TransportRig) -> None:
+    """Readings from next week are rejected, but their number is kept.
 
-    Over HTTP the canary is refused and tells the count itself (tests/canary); over the stream the collector does.
+    Over HTTP the canary reports it, and over the stream the collector does.
     """
     future = make_batch(1, at=time.time() + 7 * 86400)
     async with one.collector() as client:
@@ -101,8 +100,7 @@ async def test_a_batch_that_may_not_be_believed_is_told_as_unobserved(one: Way) 
         assert await unobserved(client) == [("refused_from_the_future", 3)]
 
 
-async def test_a_message_that_is_no_batch_stops_nothing(one: Way) -> None:
-    """It is refused with a count; what comes after it is taken."""
+async def test_an_invalid_message_is_counted_and_blocks_nothing(one: TransportRig) -> None:
 
     async def post(body: bytes, sequence: int) -> SendResult:
         batch: Batch = make_batch(sequence)

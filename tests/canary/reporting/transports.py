@@ -53,7 +53,7 @@ class Nats:
 
 
 @dataclass
-class Way:
+class TransportRig:
     """One transport, and the collector at its other end, which may be stopped."""
 
     name: str
@@ -77,7 +77,7 @@ class Way:
 
 
 @contextlib.asynccontextmanager
-async def way(name: str, folder: Path, **changes: Any) -> AsyncIterator[Way]:
+async def transport_rig(name: str, folder: Path, **changes: Any) -> AsyncIterator[TransportRig]:
     """``http`` or ``jetstream``; the collector is started by :meth:`Way.collector`."""
     nats = None
     if name == "jetstream":
@@ -91,7 +91,7 @@ async def way(name: str, folder: Path, **changes: Any) -> AsyncIterator[Way]:
         else HttpTransport(f"http://127.0.0.1:{config.port}", lambda: None)
     )
     try:
-        yield Way(name, config, transport, nats)
+        yield TransportRig(name, config, transport, nats)
     finally:
         await transport.close()
         if nats is not None:

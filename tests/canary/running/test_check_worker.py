@@ -82,7 +82,7 @@ def test_a_failure_without_a_response_is_unobserved_while_the_host_cannot_reach_
         assert host.results() == [(0, "no_network")]
 
 
-def test_a_host_without_tables_is_never_recused(tmp_path):
+def test_a_host_without_tables_is_never_distrusted(tmp_path):
     with virtual_host(tmp_path, every="1h") as host:
         host.run_until(0)
         host.stall(60)
@@ -156,7 +156,7 @@ def test_a_recovery_is_confirmed_after_a_restart(tmp_path):
         assert host.sent_since(5) == [6.0, 8.0, 16.1]
 
 
-def test_a_check_that_a_reload_has_mended_confirms_its_recovery(tmp_path):
+def test_a_check_that_a_reload_has_fixed_confirms_its_recovery(tmp_path):
     with virtual_host(tmp_path, every="1h") as host:
         host.respond = lambda at: ERROR if -0.01 < at < 40 else GOOD
         host.run_until(40)
@@ -165,7 +165,7 @@ def test_a_check_that_a_reload_has_mended_confirms_its_recovery(tmp_path):
         assert host.sent_since(40) == [40.0, 50.0]
 
 
-def test_another_page_after_moves_the_owed_retry(tmp_path):
+def test_changing_page_after_moves_the_pending_retry(tmp_path):
     with virtual_host(tmp_path, **ORDER) as host:
         host.respond = from_zero(ERROR)
         host.run_until(5)

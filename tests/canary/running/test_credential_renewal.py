@@ -30,13 +30,13 @@ async def test_a_check_trusts_the_authority_that_is_in_the_file_now(tmp_path: Pa
     ours = tmp_path / "ours.pem"
     shutil.copy(first[1], ours)
     async with site(first[0]) as old, site(second[0]) as new:
-        asked = [check(kind="tls", host="127.0.0.1", port=one.port, ca_file=ours) for one in (old, new)]
-        assert [(await run(one))[0] for one in asked] == ["", "certificate_unknown_ca"]
+        settings = [check(kind="tls", host="127.0.0.1", port=one.port, ca_file=ours) for one in (old, new)]
+        assert [(await run(one))[0] for one in settings] == ["", "certificate_unknown_ca"]
         shutil.copy(second[1], ours)
-        assert [(await run(one))[0] for one in asked] == ["certificate_unknown_ca", ""]
+        assert [(await run(one))[0] for one in settings] == ["certificate_unknown_ca", ""]
 
 
-async def test_the_token_and_the_certificate_that_a_collector_is_shown_are_those_of_now(tmp_path: Path) -> None:
+async def test_a_collector_is_shown_the_current_token_and_certificate(tmp_path: Path) -> None:
     ours, token = Authority(tmp_path, "ours"), tmp_path / "token"
     served, key = ours.issue("collector")
     config = CollectorConfig(port=free_port(), data_dir=tmp_path / "collector", token_file=token, tls_certificate_file=served, tls_key_file=key, client_ca_file=ours.file)  # fmt: skip
@@ -69,13 +69,13 @@ async def test_requests_are_signed_with_the_secret_that_is_in_the_file_now(
     (file := tmp_path / "secret").write_text("old")
     signer = Signer("key", "old", "local")
     keeping = asyncio.create_task(credentials.FileCredentials("key", renewed_secret(file, "secret_access_key_file")).keep_updated(signer))  # fmt: skip
-    asked = {"host": "shop.test", "target": "GetItem", "body_sha256": "", "at": 1e9}
-    expected = Signer("key", "new one", "local").sign(**asked)
-    assert signer.sign(**asked) != expected
+    settings = {"host": "shop.test", "target": "GetItem", "body_sha256": "", "at": 1e9}
+    expected = Signer("key", "new one", "local").sign(**settings)
+    assert signer.sign(**settings) != expected
     await asyncio.sleep(0)
     file.write_text("new one")
     async with asyncio.timeout(60):
-        while signer.sign(**asked) != expected:
+        while signer.sign(**settings) != expected:
             await asyncio.sleep(0.01)
     keeping.cancel()
 

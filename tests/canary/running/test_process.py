@@ -30,13 +30,13 @@ from tests.timing import stopwatch
 
 
 @pytest.fixture
-def tireless(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nobody is recused because the machine stood still for a moment: true as it would be, it is not what these tests are about."""
+def ignore_stalls(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep hosts trusted when the machine stalls briefly, which these tests are not about."""
     monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
 
 
 async def test_every_cell_of_every_host_succeeds_and_is_reported() -> None:
-    """Two hosts write and read every partition on fresh and pooled connections, and the collector hears all of it."""
+    """Two hosts write and read every partition on fresh and pooled connections, and the collector gets every result."""
     async with world() as (dns, store, collector):
         settings = config(dns, store, (collector.url,), free_ports())
         async with running(settings) as ready:
@@ -98,7 +98,7 @@ async def test_an_empty_dns_answer_fails_fresh_probes_and_spares_pooled_ones() -
 
 
 def refusal(name: str) -> Answer:
-    """As DynamoDB says that it will not."""
+    """Return an error response in DynamoDB's format."""
     return 400, {}, json.dumps({"__type": f"com.amazonaws.dynamodb.v20120810#{name}", "message": "no"}).encode()
 
 
@@ -112,22 +112,25 @@ def refusal(name: str) -> Answer:
     ],
     ids=["no such name", "no such table", "unknown key"],
 )
-async def test_a_target_that_is_not_well_when_the_canary_starts_is_asked_and_reported(
+async def test_a_target_that_is_down_at_the_start_is_probed_and_reported(
     monkeypatch: pytest.MonkeyPatch, mode: str, hook: Any, reason: str
 ) -> None:
-    """Every cell fails, or is unobserved if it is the canary's own fault, with the reason, and the process is not ready; once the target answers, it is, and every partition has a key."""
+    """Every cell fails with a reason, or is unobserved if the canary is at fault, and the process is not ready.
+
+    Once the target responds, the process is ready and every partition has a key.
+    """
     monkeypatch.setattr("canary.dynamodb.keys.COMPLAIN_SECONDS", 0.1)
     async with world() as (dns, store, collector):
-        dns.mode, well, store.hook = mode, store.hook, hook
+        dns.mode, healthy_hook, store.hook = mode, store.hook, hook
         settings = config(dns, store, (collector.url,), free_ports())
 
-        def told() -> set[tuple[OperationClass, Connection]]:
+        def reported() -> set[tuple[OperationClass, Connection]]:
             failed = [f for r in collector.readings() for f in r.failures]
             unobserved = [u for b in collector.batches for u in b.unobserved]
             return {(one.operation, one.connection) for one in (*failed, *unobserved) if one.reason == reason}
 
         async with running(settings) as ready:
-            await collector.until(lambda: len(told()) == 3 * 2, 20.0)
+            await collector.until(lambda: len(reported()) == 3 * 2, 20.0)
             failures = {
                 f.reason for r in collector.readings() for f in r.failures
             } - TIMEOUT_REASONS  # a busy machine's
@@ -136,7 +139,7 @@ async def test_a_target_that_is_not_well_when_the_canary_starts_is_asked_and_rep
             assert status == 503
             assert b"no keys" in text
             assert not ready.is_set()
-            dns.mode, store.hook = "ok", well
+            dns.mode, store.hook = "ok", healthy_hook
             await asyncio.wait_for(ready.wait(), 30)
             start = len(collector.batches)
 
@@ -169,9 +172,8 @@ async def test_a_store_that_forgets_an_acknowledged_write_is_caught(operation: O
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("tireless")
-async def test_a_sick_host_recuses_itself_and_the_other_does_not() -> None:
-    """A broken network on one host is told at once as that host's own verdict; its neighbour stays believed."""
+@pytest.mark.usefixtures("ignore_stalls")
+async def test_a_host_with_a_broken_network_distrusts_itself_and_the_other_does_not() -> None:
     async with world() as (dns, store, collector):
         settings = config(dns, store, (collector.url,), free_ports())
         async with running(settings) as ready:
@@ -194,9 +196,9 @@ async def test_a_sick_host_recuses_itself_and_the_other_does_not() -> None:
         assert recused == {"az1-canary-1"}
 
 
-@pytest.mark.usefixtures("tireless")
-async def test_a_host_with_a_wrong_clock_recuses_itself_and_signs_with_that_clock() -> None:
-    """Twenty minutes of skew show in the signatures and in the host's own verdict; the neighbour is unmoved."""
+@pytest.mark.usefixtures("ignore_stalls")
+async def test_a_host_with_a_wrong_clock_distrusts_itself_and_signs_with_that_clock() -> None:
+    """Twenty minutes of skew show in its signatures and its health. The other host is unaffected."""
     async with world() as (dns, store, collector):
         settings = config(dns, store, (collector.url,), free_ports(), zones=("az1",))
         async with running(settings) as ready:
@@ -213,8 +215,8 @@ async def test_a_host_with_a_wrong_clock_recuses_itself_and_signs_with_that_cloc
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("tireless")
-async def test_a_host_whose_neighbour_zones_never_came_up_believes_itself() -> None:
+@pytest.mark.usefixtures("ignore_stalls")
+async def test_a_host_whose_neighbour_zones_never_came_up_trusts_itself() -> None:
     """az2 and az3 have no canary process at all: refused echoes prove that the network works."""
     async with world() as (dns, store, collector):
         async with running(config(dns, store, (collector.url,), free_ports())) as ready:
@@ -224,7 +226,7 @@ async def test_a_host_whose_neighbour_zones_never_came_up_believes_itself() -> N
 
 
 async def test_a_stalled_process_counts_its_missed_probes_and_blames_nobody() -> None:
-    """Over a second without the processor: unobserved as late or host_lag, recused for lag, not one failure."""
+    """After more than a second without the CPU, probes are unobserved as late or host_lag, and the host is untrusted."""
     async with world() as (dns, store, collector):
         async with running(config(dns, store, (collector.url,), free_ports())) as ready:
             await asyncio.wait_for(ready.wait(), 30)
@@ -243,10 +245,10 @@ async def test_a_stalled_process_counts_its_missed_probes_and_blames_nobody() ->
         assert health[0].reasons == ("loop_lag",)
 
 
-async def test_a_server_that_hung_up_on_a_process_that_stood_still_is_not_blamed(
+async def test_a_server_that_hangs_up_on_a_stalled_process_is_not_blamed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Its patience was over while nobody here could send or read."""
+    """Its timeout passed while the canary could neither send nor read."""
     monkeypatch.setattr("canary.self_check.stalls.STOOD_STILL_SECONDS", 1.0)
     hung_up = 0
 
@@ -261,8 +263,8 @@ async def test_a_server_that_hung_up_on_a_process_that_stood_still_is_not_blamed
             writer.close()
 
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    asked = {"kind": "http", "name": "shop", "url": f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/"}
-    checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([asked | {"cadence_seconds": 0.1}])
+    fields = {"kind": "http", "name": "shop", "url": f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/"}
+    checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([fields | {"cadence_seconds": 0.1}])
     async with (
         server,
         world() as (dns, store, collector),
@@ -330,7 +332,7 @@ async def test_a_host_that_stalls_again_and_again_still_reports_a_service_that_h
     assert not [batch for batch in collector.batches if batch.health and "loop_lag" in batch.health.reasons]
 
 
-async def test_a_key_that_moved_is_learned_anew(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_key_that_moved_is_discovered_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """When answers contradict the plan, keys are looked for again and every partition is covered."""
     monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
     async with world() as (dns, store, collector):
@@ -344,9 +346,9 @@ async def test_a_key_that_moved_is_learned_anew(monkeypatch: pytest.MonkeyPatch)
 
 
 async def test_a_target_that_does_not_name_partitions_gets_fixed_keys() -> None:
-    """Any DynamoDB-compatible store can be asked: as many keys as partitions, partition unknown."""
+    """This lets any DynamoDB-compatible store be probed, with one key for each configured partition."""
     async with world() as (dns, store, collector):
-        store.says_partition = False
+        store.names_partition = False
         async with running(config(dns, store, (collector.url,), free_ports(), partitions=3)) as ready:
             await asyncio.wait_for(ready.wait(), 30)
             keys = lambda: {body["Item"]["pk"]["S"] for name, _, body in store.requests if name == "PutItem"}  # noqa: E731
@@ -355,7 +357,7 @@ async def test_a_target_that_does_not_name_partitions_gets_fixed_keys() -> None:
         assert len(keys()) == 3
 
 
-async def test_bad_faults_and_strangers_are_refused_with_a_reason(tmp_path: Path) -> None:
+async def test_bad_faults_and_unauthorized_requests_are_rejected_with_a_reason(tmp_path: Path) -> None:
     """No token is 401, an unknown kind or a too large body 4xx, another zone's host 422, a wrong path 404."""
     token = tmp_path / "token"
     token.write_text("secret\n")
@@ -376,8 +378,8 @@ async def test_bad_faults_and_strangers_are_refused_with_a_reason(tmp_path: Path
             assert "at" in json.loads((await call(port, "/echo"))[1])
 
 
-async def test_every_operation_is_asked_and_its_answer_judged() -> None:
-    """Queries, batches, transactions and the control plane succeed against a store that is well, at a cadence of their own."""
+async def test_every_operation_is_probed_and_its_response_checked() -> None:
+    """Queries, batches, transactions and the control plane succeed on a healthy store, at their own interval."""
     operations = ("write", "query", "transaction", "batch", "control")
     async with world() as (dns, store, collector):
         settings = config(
@@ -391,8 +393,8 @@ async def test_every_operation_is_asked_and_its_answer_judged() -> None:
         )
         async with running(settings) as ready:
             await asyncio.wait_for(ready.wait(), 30)
-            asked = {"Query", "TransactWriteItems", "TransactGetItems", "BatchGetItem", "DescribeTable", "ListTables"}
-            await collector.until(lambda: asked <= {name for name, _, _ in store.requests})
+            fields = {"Query", "TransactWriteItems", "TransactGetItems", "BatchGetItem", "DescribeTable", "ListTables"}
+            await collector.until(lambda: fields <= {name for name, _, _ in store.requests})
             await collector.until(
                 lambda: (
                     {r.series.operation for r in collector.readings() if r.counts.get(Outcome.SUCCESS)}
@@ -448,18 +450,18 @@ async def test_an_item_that_comes_back_after_its_delete_is_caught() -> None:
             operations=("write", "strong_read"),
             cadence_seconds=0.2,
         )
-        graves: dict[tuple[str, str], dict[str, Any]] = {}
+        deleted_items: dict[tuple[str, str], dict[str, Any]] = {}
 
         def undead(target: str, body: dict[str, Any]) -> Answer | None:
             """Deleted items are remembered, and read again."""
             if target == "DeleteItem":
                 key = (body["Key"]["pk"]["S"], body["Key"]["sk"]["S"])
                 if key in store.items:
-                    graves[key] = store.items[key]
+                    deleted_items[key] = store.items[key]
             if target == "GetItem":
                 key = (body["Key"]["pk"]["S"], body["Key"]["sk"]["S"])
-                if key in graves and key not in store.items:
-                    out = json.dumps({"Item": graves[key]}).encode()
+                if key in deleted_items and key not in store.items:
+                    out = json.dumps({"Item": deleted_items[key]}).encode()
                     return 200, store.headers("127.77.4.1", key[0], out), out
             return None
 
@@ -527,7 +529,7 @@ async def test_another_zones_stale_answer_is_caught_across_zones() -> None:
 
 
 async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
-    """Every address is asked in turn and recorded: all failures name the bad one, and the others have none."""
+    """Every address is probed in turn, and all failures name the bad one."""
     async with world() as (dns, store, collector):
         answer = store.answer
 
@@ -549,10 +551,10 @@ async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
         assert {"az1-router-1", "az3-router-1"} <= good
 
 
-@pytest.mark.usefixtures("tireless")
+@pytest.mark.usefixtures("ignore_stalls")
 @pytest.mark.slow
-async def test_a_partition_that_fails_is_asked_more_often_within_the_budget_until_it_is_well() -> None:
-    """One bad partition of three gets extra probes, the others none; they end when it has been well for a while."""
+async def test_a_failing_partition_gets_extra_probes_within_the_budget_until_it_recovers() -> None:
+    """The other two partitions get none."""
     async with world() as (dns, store, collector):
         store.partition_of = lambda pk: f"p{int(pk.rsplit('-', 1)[1]) % 3}"  # type: ignore[method-assign]
         settings = config(
@@ -579,14 +581,14 @@ async def test_a_partition_that_fails_is_asked_more_often_within_the_budget_unti
             await collector.until(lambda: any(r.failures for r in collector.readings()))
             store.requests.clear()
             await asyncio.sleep(6.0)
-            asked = [body["Key"]["pk"]["S"] for _, _, body in store.requests]
+            fields = [body["Key"]["pk"]["S"] for _, _, body in store.requests]
             page = (await call(settings.admin_ports["az1"], "/metrics"))[1]
-        assert 9 <= asked.count("canary-1") <= 2 + 2 * 6 + 2  # the plan's two, two a second, the bucket
-        assert asked.count("canary-0") <= 3
+        assert 9 <= fields.count("canary-1") <= 2 + 2 * 6 + 2  # the plan's two, two a second, the bucket
+        assert fields.count("canary-0") <= 3
         assert b'canary_quarantined_places{host="az1-canary-1"} 1.0' in page
 
 
-async def test_calls_with_retries_and_their_attempts_are_two_numbers() -> None:
+async def test_calls_and_their_attempts_are_counted_separately() -> None:
     """Every second attempt fails: the calls succeed all the same, and the failures are kept as attempts."""
     async with world() as (dns, store, collector):
         turn = itertools.count()
@@ -612,12 +614,12 @@ async def test_calls_with_retries_and_their_attempts_are_two_numbers() -> None:
         assert counted(Level.ATTEMPT, Outcome.SERVER_FAULT) >= 15
         assert {r.series.host for r in collector.readings() if r.series.level is Level.CALL} == {"az1-canary-1"}
         assert b'canary_sdk_calls_total{endpoint="standard",operation="write",outcome="success"}' in page
-        said = [headers["amz-sdk-request"] for _, headers, _ in store.requests]
-        assert "attempt=2; max=4" in said
+        retry_headers = [headers["amz-sdk-request"] for _, headers, _ in store.requests]
+        assert "attempt=2; max=4" in retry_headers
 
 
 async def test_a_split_partition_gets_a_key_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a split there are more partitions than were configured, and every one is asked."""
+    """After a split there are more partitions than were configured, and each is probed."""
     monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
     async with world() as (dns, store, collector):
         store.partition_of = lambda pk: f"p{int(pk.rsplit('-', 1)[1]) % 2}"  # type: ignore[method-assign]
@@ -639,7 +641,7 @@ async def test_partitions_that_were_split_before_the_start_get_keys() -> None:
             await collector.until(lambda: {*names} <= {r.series.partition for r in collector.readings()})
 
 
-async def test_checks_are_asked_beside_the_store_and_without_one(tmp_path: Path) -> None:
+async def test_checks_run_with_or_without_a_store(tmp_path: Path) -> None:
     """A check's series is operation check, its name the endpoint, its service the table; a failure has reason and phase."""
     async with world() as (dns, store, collector):
         checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python(
@@ -668,13 +670,13 @@ async def test_checks_are_asked_beside_the_store_and_without_one(tmp_path: Path)
         assert store.requests == []
 
 
-async def test_a_certificate_that_ends_soon_is_told_beside_the_success(tmp_path: Path) -> None:
+async def test_a_certificate_that_expires_soon_is_a_warning_beside_the_success(tmp_path: Path) -> None:
     """Each attempt succeeds. The warning comes with the first, and is not stored again at every probe."""
     context, authority = certificate(tmp_path, days=3.0, hosts=("127.0.0.1",))
     server = await asyncio.start_server(answer_ok, "127.0.0.1", 0, ssl=context)
-    asked = {"kind": "tls", "name": "shop", "host": "127.0.0.1", "port": server.sockets[0].getsockname()[1]}
+    fields = {"kind": "tls", "name": "shop", "host": "127.0.0.1", "port": server.sockets[0].getsockname()[1]}
     async with server, world() as (dns, store, collector):
-        checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([asked | {"ca_file": authority, "min_days": 5, "cadence_seconds": 0.3}])  # fmt: skip
+        checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([fields | {"ca_file": authority, "min_days": 5, "cadence_seconds": 0.3}])  # fmt: skip
         settings = config(dns, store, (collector.url,), free_ports(), checks=checks, endpoints=())
         async with running(settings):
             await collector.until(lambda: sum(sum(r.counts.values()) for r in collector.readings()) > 3)
@@ -687,7 +689,7 @@ async def test_a_certificate_that_ends_soon_is_told_beside_the_success(tmp_path:
         assert int(result.attributes["certificate_expires_at"]) - result.at == pytest.approx(3 * 86_400, abs=600)
 
 
-async def test_a_zone_of_any_name_has_a_port_by_its_place(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_zone_of_any_name_gets_a_port_from_its_position(monkeypatch: pytest.MonkeyPatch) -> None:
     """The canary of a zone that admin_ports does not name starts, and listens at a port that no other zone has."""
     first = free_port()
     monkeypatch.setattr("canary.config.FIRST_ADMIN_PORT", first)
@@ -700,15 +702,15 @@ async def test_a_zone_of_any_name_has_a_port_by_its_place(monkeypatch: pytest.Mo
 
 
 async def test_a_python_probe_that_is_not_installed_ends_the_process_at_once() -> None:
-    """Not a check that silently never runs."""
+    """The alternative would be a check that silently never runs."""
     async with world() as (dns, store, collector):
         checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([{"kind": "python", "name": "q", "probe": "none"}])
         with pytest.raises(ValueError, match=r"fivenines\.probes"):
             await process.run(config(dns, store, (collector.url,), free_ports(), checks=checks), "az1")
 
 
-async def test_a_service_of_ones_own_is_found_as_the_machine_finds_it() -> None:
-    """Beside a store whose names only its own name server knows, localhost is asked, and a name that does not exist fails alone."""
+async def test_a_users_service_is_resolved_by_the_system_resolver() -> None:
+    """The store's names need its own name server. Meanwhile localhost is probed, and an unknown name fails alone."""
     async with world() as (dns, store, collector):
         site = await asyncio.start_server(answer_ok, "127.0.0.1", 0)
         port = site.sockets[0].getsockname()[1]

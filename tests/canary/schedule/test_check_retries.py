@@ -130,9 +130,9 @@ def test_a_service_can_ask_for_a_pause(status: int, retry_after: str, seconds: f
     assert pause_seconds(status, {"retry-after": retry_after}, 100.0) == seconds
 
 
-async def test_a_canary_asks_a_check_again_where_it_failed_and_counts_that_apart() -> None:
-    """Without a store; of two addresses one refuses. No availability has the attempts that were made because of the failure."""
-    async with dns_server() as dns, store_server() as store, site() as served, collector_server() as told:
+async def test_a_failed_check_is_retried_at_its_address_and_counted_separately() -> None:
+    """One of two addresses refuses. The extra attempts count in no availability."""
+    async with dns_server() as dns, store_server() as store, site() as served, collector_server() as collector:
         check = HttpCheck(
             kind="http",
             name="shop",
@@ -141,11 +141,11 @@ async def test_a_canary_asks_a_check_again_where_it_failed_and_counts_that_apart
             cadence_seconds=1.0,
         )
         alone = {"endpoints": (), "checks": (check,), "zones": ("az1",), "hosts_per_zone": 1}
-        async with canary(config(dns, store, (told.url,), free_ports(), **alone), "az1"):
+        async with canary(config(dns, store, (collector.url,), free_ports(), **alone), "az1"):
 
-            def asked(level: Level) -> list[str | None]:
-                return [one.series.router for one in told.readings() if one.series.level is level]
+            def probed(level: Level) -> list[str | None]:
+                return [one.series.router for one in collector.readings() if one.series.level is level]
 
             both = {"127.0.0.1", "127.0.0.9"}
-            await told.until(lambda: len(asked(Level.CONFIRM)) >= 2 and set(asked(Level.ATTEMPT)) == both, 30.0)
-    assert set(asked(Level.CONFIRM)) == {"127.0.0.9"}
+            await collector.until(lambda: len(probed(Level.CONFIRM)) >= 2 and set(probed(Level.ATTEMPT)) == both, 30.0)
+    assert set(probed(Level.CONFIRM)) == {"127.0.0.9"}

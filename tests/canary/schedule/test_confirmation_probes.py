@@ -42,7 +42,7 @@ def ask(**changes: Any) -> ConfirmationRequest:
     return ConfirmationRequest(**{**known, **changes})
 
 
-def test_another_zones_failure_is_looked_at_where_it_failed() -> None:
+def test_another_zones_failure_is_confirmed_at_the_same_target() -> None:
     """The same cell, the same partition's key, the same address; a partition without a key goes by the turn."""
     confirmer = Confirmer("az2", [CELL], 10)
     found = confirmer.accept(ask(), KEYS, 100.0)
@@ -53,8 +53,7 @@ def test_another_zones_failure_is_looked_at_where_it_failed() -> None:
     assert found.key is None
 
 
-def test_ones_own_zone_unknown_cells_and_what_two_collectors_tell_are_not_asked() -> None:
-    """Each with its count."""
+def test_requests_for_the_own_zone_unknown_cells_and_duplicates_are_skipped_and_counted() -> None:
     confirmer = Confirmer("az2", [CELL], 10)
     assert confirmer.accept(ask(zone="az2"), KEYS, 0.0) is None
     assert confirmer.accept(ask(endpoint="other"), KEYS, 0.0) is None
@@ -63,8 +62,8 @@ def test_ones_own_zone_unknown_cells_and_what_two_collectors_tell_are_not_asked(
     assert confirmer.counts == {"looked": 1, "own_zone": 1, "unknown_cell": 1, "twice": 1, "budget": 0}
 
 
-def test_a_minutes_budget_is_not_exceeded() -> None:
-    """Whatever is asked; afterwards there is a new one."""
+def test_the_budget_for_a_minute_is_not_exceeded() -> None:
+    """The next minute has a new one."""
     cells = [Cell(i, f"e{i}", OperationClass.WRITE, Connection.FRESH) for i in range(5)]
     confirmer = Confirmer("az2", cells, 3)
     taken = [confirmer.accept(ask(endpoint=cell.endpoint), KEYS, 10.0 + i) for i, cell in enumerate(cells)]
@@ -73,7 +72,7 @@ def test_a_minutes_budget_is_not_exceeded() -> None:
 
 
 async def confirmations(client: Client) -> list[dict[str, Any]]:
-    """The ledger's rows of what was asked because of a failure."""
+    """Return the ledger's rows of confirmation probes."""
     rows = (await client.get("/v1/intervals?start=0&end=9999999999"))[1]
     return [row for row in rows if row["series"].get("level") == "confirm"]
 
@@ -85,33 +84,38 @@ async def until_confirmed(client: Client) -> list[dict[str, Any]]:
     return rows
 
 
-async def test_one_zones_failure_makes_the_others_look_and_counts_apart(tmp_path: Path) -> None:
-    """A cell of az1 fails; az2's host asks it at once. Its answer is in the ledger as a confirming attempt, in no other count."""
+async def test_one_zones_failure_is_confirmed_by_the_others_and_counted_separately(tmp_path: Path) -> None:
+    """A cell of az1 fails, and az2 probes it at once. The ledger counts that only as a confirmation."""
     settings = CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")
     async with dns_server() as dns, store_server() as store, collector(settings) as client:
         ports = free_ports()
-        told = {"cadence_seconds": 30.0, "hosts_per_zone": 1, "zones": ("az1", "az2"), **ALONE}
-        both = config(dns, store, (client.base,), ports, **told)
+        overrides = {"cadence_seconds": 30.0, "hosts_per_zone": 1, "zones": ("az1", "az2"), **ALONE}
+        both = config(dns, store, (client.base,), ports, **overrides)
         # What az1 asks from now on fails; the plan of az2 has nothing to ask for half a minute.
-        async with canary(both, "az2") as seer:
+        async with canary(both, "az2") as other_zone:
             await until_listening(ports["az2"])
             store.hook = fails_for("az1-canary-1")
             async with canary(both.model_copy(update={"cadence_seconds": 0.5}), "az1"):
                 rows = await until_confirmed(client)
                 page = (await call(ports["az2"], "/metrics"))[1].decode()
-        del seer
+        del other_zone
     assert {row["series"]["host"] for row in rows} == {"az2-canary-1"}
     assert 'canary_confirm_asks_total{result="looked"}' in page
     assert "canary_confirm_probes_total{" in page
 
 
-async def test_what_has_failed_is_looked_at_closely_by_all_and_counts_apart(tmp_path: Path) -> None:
-    """Both zones ask the cell again and again, though az2's plan has nothing to ask for half a minute; no attempt is counted for it."""
+async def test_all_zones_watch_a_failed_cell_and_count_that_separately(tmp_path: Path) -> None:
+    """Both zones probe it repeatedly, although az2 has no planned probe for half a minute."""
     settings = CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")
     async with dns_server() as dns, store_server() as store, collector(settings) as client:
         ports = free_ports()
-        told = {"cadence_seconds": 30.0, "hosts_per_zone": 1, "zones": ("az1", "az2"), "extra_probes_per_second": 0.0}
-        both = config(dns, store, (client.base,), ports, **told)
+        overrides = {
+            "cadence_seconds": 30.0,
+            "hosts_per_zone": 1,
+            "zones": ("az1", "az2"),
+            "extra_probes_per_second": 0.0,
+        }
+        both = config(dns, store, (client.base,), ports, **overrides)
         async with canary(both, "az2"):
             await until_listening(ports["az2"])
             store.hook = fails_for("az1-canary-1")
@@ -125,7 +129,10 @@ async def test_what_has_failed_is_looked_at_closely_by_all_and_counts_apart(tmp_
 
 
 def fails_for(host: str) -> Any:
-    """500 for this host alone: for all it asks about its items but GetItem, with which the other zone reads them, too, when its turn comes."""
+    """Respond with 500 to this host alone.
+
+    GetItem is spared, because the other zone reads this host's items with it.
+    """
 
     def hook(target: str, parameters: dict[str, Any]) -> Any:
         error = b'{"__type": "com.amazonaws.dynamodb.v20120810#InternalServerError", "message": "broken"}'
@@ -148,8 +155,7 @@ async def until_listening(port: int) -> None:
 
 
 @pytest.mark.peer("nats-server")
-async def test_asks_travel_over_nats_as_well(tmp_path: Path) -> None:
-    """Batches through the stream, asks beside it: the other zone looks just the same."""
+async def test_confirmation_requests_travel_over_nats_as_well(tmp_path: Path) -> None:
     nats = Nats(tmp_path)
     await nats.start()
     settings = CollectorConfig(
@@ -158,9 +164,9 @@ async def test_asks_travel_over_nats_as_well(tmp_path: Path) -> None:
     try:
         async with dns_server() as dns, store_server() as store, collector(settings) as client:
             ports = free_ports()
-            told = {"cadence_seconds": 30.0, "hosts_per_zone": 1, "zones": ("az1", "az2")}
+            overrides = {"cadence_seconds": 30.0, "hosts_per_zone": 1, "zones": ("az1", "az2")}
             stream = JetStreamConfig(servers=(nats.url,))
-            both = config(dns, store, (), ports, jetstream=stream, **ALONE, **told)
+            both = config(dns, store, (), ports, jetstream=stream, **ALONE, **overrides)
             async with canary(both, "az2"):
                 await until_listening(ports["az2"])
                 store.hook = fails_for("az1-canary-1")

@@ -44,8 +44,8 @@ async def test_each_probe_starts_once_in_order_and_never_early() -> None:
     assert any(at < tick.intended for tick, at in ready.items())
 
 
-async def test_a_loop_that_breaks_is_heard_of() -> None:
-    """Whoever runs it gets the exception: no probe would be asked any more."""
+async def test_an_exception_in_the_loop_reaches_its_caller() -> None:
+    """Otherwise probing would stop unnoticed."""
 
     def prepare(_tick: Tick) -> None:
         raise ZeroDivisionError

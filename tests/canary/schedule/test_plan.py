@@ -44,7 +44,7 @@ def test_n_hosts_see_a_cell_every_nth_of_the_cadence(cell_count: int, host_count
 
 
 @given(**SIZES)
-def test_one_host_asks_evenly(cell_count: int, host_count: int) -> None:
+def test_one_hosts_probes_are_evenly_spaced(cell_count: int, host_count: int) -> None:
     """A host's own probes never bunch: no gap is twice the even one."""
     total = cell_count * host_count
     mine = sorted(slots(cell_count, host_count, 0))
@@ -91,15 +91,14 @@ def test_cells_are_grouped_by_their_cadence_and_none_is_lost() -> None:
 
 
 def test_each_address_of_a_check_keeps_its_cadence() -> None:
-    """Three addresses, each every six seconds: a question every two."""
+    """Three addresses that are each probed every six seconds give a probe every two."""
     addresses = ("10.0.1.5", "10.0.2.5", "10.0.3.5")
     check = HttpCheck(kind="http", name="shop", url="https://shop.test/", cadence_seconds=6.0, addresses=addresses)
     assert [group.cadence_seconds for group in groups(CanaryConfig(endpoints=(), checks=(check,)))] == [2.0]
 
 
 @given(rank=st.integers(0, 5), keys=st.integers(1, 12))
-def test_reads_meet_own_brief_and_every_other_zones_items_with_every_key(rank: int, keys: int) -> None:
-    """Over some rounds each key is asked in every role, and each host of another zone is read."""
+def test_reads_cover_own_short_lived_and_other_zones_items_with_every_key(rank: int, keys: int) -> None:
     everyone = hosts(settings())
     me = everyone[rank]
     seen: dict[tuple[int, ItemKind], set[str]] = {}
@@ -126,7 +125,7 @@ def test_writers_put_and_delete_the_brief_item_in_turns(keys: int) -> None:
         assert [second for k, second in turns if k == key] == [False, True, False, True]
 
 
-def test_looking_for_keys_ends() -> None:
+def test_key_discovery_ends() -> None:
     """All partitions found, or sixty tries in vain; after a split, six tries in vain for each partition found."""
     assert should_keep_searching(3, fruitless=59, wanted=9)
     assert not should_keep_searching(3, fruitless=60, wanted=9)
@@ -136,10 +135,10 @@ def test_looking_for_keys_ends() -> None:
     assert should_keep_searching(100, fruitless=599, wanted=None)
 
 
-def schedule(cadence: float, start: float, patience: float = 2.0) -> Schedule:
+def schedule(cadence: float, start: float, max_delay: float = 2.0) -> Schedule:
     mine = quick()
     phases = [slot / 144 for slot in slots(24, 6, 1)]
-    return Schedule(mine, phases, cadence_seconds=cadence, max_lateness_seconds=patience, origin=-1000.0, start=start)
+    return Schedule(mine, phases, cadence_seconds=cadence, max_lateness_seconds=max_delay, origin=-1000.0, start=start)
 
 
 @given(
@@ -170,7 +169,7 @@ def test_every_intended_probe_is_started_or_counted_as_missed(start: float, step
 
 
 def test_a_long_sleep_is_reported_minute_by_minute() -> None:
-    """After an hour without the processor the missed probes are told in pieces of a minute at most."""
+    """After an hour without the CPU, missed probes are reported in pieces of at most a minute."""
     plan = schedule(2.0, 0.0)
     step = plan.step(3600.0)
     assert max(m.count for m in step.missed) <= 30

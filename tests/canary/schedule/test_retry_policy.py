@@ -143,7 +143,7 @@ def test_a_retry_without_a_result_is_repeated() -> None:
 
 
 @pytest.mark.parametrize("trigger", [Trigger.RELATED_CHECK, Trigger.OTHER_LOCATION])
-def test_requests_from_elsewhere_leave_enough_to_page(trigger: Trigger) -> None:
+def test_confirmation_requests_leave_enough_retries_to_page(trigger: Trigger) -> None:
     requests = [(float(at), trigger) for at in range(1, 101)]
     probes = run(settings(100.0), lambda at: (at >= 100, 0.01), 200, requests)
     first = next(probe.at for probe in probes if probe.is_bad)

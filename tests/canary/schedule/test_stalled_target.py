@@ -33,8 +33,8 @@ def store() -> Iterator[subprocess.Popen[bytes]]:
         process.stdout.close()
 
 
-class Intentions:
-    """Counts what schedules intend, until told that it is over."""
+class IntendedProbes:
+    """Counts the probes that schedules intend, until it is stopped."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.count, self.over = 0, False
@@ -58,7 +58,7 @@ async def test_a_stalled_target_loses_no_intended_probe(
     assert store.stdout is not None
     target = FakeStore()
     target.port = int(await asyncio.to_thread(store.stdout.readline))
-    intentions = Intentions(monkeypatch)
+    intentions = IntendedProbes(monkeypatch)
     async with dns_server() as dns, collector_server() as collector:
         operations = ("write", "strong_read")
         settings = config(

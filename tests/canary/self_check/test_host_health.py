@@ -22,8 +22,8 @@ def check(**changes: object) -> SelfCheckResult:
         (check(fd_ratio=0.95), "fd_exhausted"),
     ],
 )
-def test_two_failures_in_a_row_recuse(bad: SelfCheckResult, reason: str) -> None:
-    """One bad look is a doubt, the second a verdict with its reason; five good seconds later it is over."""
+def test_two_failed_self_checks_in_a_row_make_a_host_untrusted(bad: SelfCheckResult, reason: str) -> None:
+    """The verdict has a reason, and ends after five good seconds."""
     host_health = HostHealth()
     assert host_health.step(bad, 0.0) == ()
     assert host_health.suspicious
@@ -31,16 +31,15 @@ def test_two_failures_in_a_row_recuse(bad: SelfCheckResult, reason: str) -> None
     assert host_health.step(GOOD, 6.0) == ()
 
 
-def test_a_bad_look_between_good_ones_does_not_recuse() -> None:
-    """Failures must follow each other."""
+def test_a_single_failed_self_check_leaves_a_host_trusted() -> None:
     host_health = HostHealth()
     for at in range(0, 10, 2):
         assert not host_health.step(check(loopback=EchoResult.SILENT), at)
         assert not host_health.step(GOOD, at + 1)
 
 
-def test_a_stalled_loop_recuses_at_once() -> None:
-    """Half a second of lag needs no second look."""
+def test_a_stalled_loop_makes_a_host_untrusted_at_once() -> None:
+    """Half a second of lag needs no confirmation."""
     assert HostHealth().step(check(lag_ms=501.0), 0.0) == ("loop_lag",)
     assert not HostHealth().step(check(lag_ms=499.0), 0.0)
 
@@ -54,7 +53,7 @@ def test_a_stalled_loop_recuses_at_once() -> None:
         {},
     ],
 )
-def test_zones_that_are_gone_are_no_reason_to_doubt_oneself(others: dict[str, EchoResult]) -> None:
+def test_dead_zones_do_not_make_a_host_distrust_itself(others: dict[str, EchoResult]) -> None:
     """A refusal proves that the network works, and one silent zone may be that zone's fault."""
     assert failed_checks(check(other_zones=others)) == ()
 
@@ -67,8 +66,8 @@ def test_an_echo_that_a_stall_cut_short_does_not_blame_the_network() -> None:
     assert failed_checks(check(loopback=EchoResult.REFUSED, was_stalled=True)) == ("loopback_failed",)
 
 
-def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An attempt that was under way is spoiled, the next one is not, and the host doubts itself."""
+def test_a_suspend_counts_as_a_stall_although_the_clock_did_not_show_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The attempt in flight is discarded, the next one counts, and the host distrusts itself."""
     slept = 0.0
     monkeypatch.setattr(selfcheck, "suspended_seconds", lambda: slept)
     ticker = selfcheck.LagTicker()

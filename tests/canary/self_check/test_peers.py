@@ -27,14 +27,14 @@ SAME_PORT = {"az1": 8091, "az2": 8091, "az3": 8091}
         ("[2001:db8::2]:9000", ("2001:db8::2", 9000)),
     ],
 )
-def test_a_host_asks_the_other_zones_and_never_itself_in_their_place(written: str, found: tuple[str, int]) -> None:
+def test_a_host_checks_the_other_zones_and_never_itself(written: str, found: tuple[str, int]) -> None:
     """az3 is not named, and admin_host with its port is az1's own canary."""
     config = CanaryConfig(admin_host="0.0.0.0", admin_ports=SAME_PORT, peers={"az2": written})
     assert config.echoes("az1") == {"az1": ("0.0.0.0", 8091), "az2": found}
 
 
 @pytest.mark.parametrize("written", ["", "http://canary-az2:8091", "canary-az2:", "canary-az2:port", "canary az2"])
-def test_what_is_no_place_is_refused_by_the_configuration(written: str) -> None:
+def test_an_invalid_peer_address_is_rejected_by_the_configuration(written: str) -> None:
     with pytest.raises(ValidationError, match="write HOST or HOST:PORT"):
         CanaryConfig(peers={"az2": written})
 
@@ -45,7 +45,10 @@ def test_a_peer_in_an_unknown_zone_is_refused_by_the_configuration() -> None:
 
 
 async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its clock is compared with ours; afterwards it is asked at its last address, and a name that never had one says nothing."""
+    """Its clock is compared with ours, and it is then reached at its last address.
+
+    A name that never resolved is ignored.
+    """
     is_up = True
 
     async def look_up(name: str) -> tuple[str, ...]:
@@ -78,19 +81,19 @@ async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.Monkey
     loopback.close()
 
 
-async def test_machines_that_are_dark_are_no_reason_to_doubt_oneself() -> None:
-    """With two of three zones gone the third canary is the only one to say so."""
+async def test_powered_off_machines_do_not_make_a_host_distrust_itself() -> None:
+    """With two of three zones down, only the third canary can report that."""
     loopback, loopback_port = await serve_loopback()
     network = Network(Component("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
     runner = SelfCheckRunner(
         "h", "az1", network=network, clock=Clock(), ticker=LagTicker(), loopback_port=loopback_port,
         echoes={"az2": ("192.0.2.2", 8091), "az3": ("192.0.2.3", 8091)}, on_change=lambda: None, peers=("az2", "az3"),
     )  # fmt: skip
-    runner._echo = dark  # type: ignore[method-assign]
+    runner._echo = no_echo  # type: ignore[method-assign]
     assert failed_checks(await runner._run_check()) == ()
     loopback.close()
 
 
-async def dark(_host: str, _port: int) -> tuple[EchoResult, None]:
-    """What an echo comes to where nobody answers."""
+async def no_echo(_host: str, _port: int) -> tuple[EchoResult, None]:
+    """Simulate an echo that gets no response."""
     return EchoResult.SILENT, None

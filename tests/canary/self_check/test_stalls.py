@@ -29,7 +29,7 @@ def test_a_timeout_counts_if_the_probe_had_most_of_its_time(stalls, timeout, is_
     assert stalled(*stalls).explains_failure(0.0, timeout, is_timeout=True) == is_explained
 
 
-def test_another_failure_counts_unless_the_process_stood_still():
+def test_another_failure_counts_unless_the_process_was_stalled():
     assert not stalled((0.0, 4.0)).explains_failure(0.0, 4.1, is_timeout=False)
     assert stalled((0.0, 5.0)).explains_failure(0.0, 5.1, is_timeout=False)
     assert not stalled((0.0, 5.0)).explains_failure(5.0, 5.1, is_timeout=False)

@@ -9,7 +9,7 @@ from canary.client.response import Response
 from canary.patterns.match import search_here
 from canary.web.expectations import Mismatch, verify_response
 from fivenines_core.wire import attributes
-from tests.canary.kinds.check_runs import check, run, site, talker
+from tests.canary.kinds.check_runs import check, run, site, tcp_server
 
 NGINX = """<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n<body>\r
 <center><h1>502 Bad Gateway</h1></center>\r\n<hr><center>nginx/1.24.0</center>\r\n</body>\r\n</html>\r
@@ -132,7 +132,7 @@ async def test_a_check_can_turn_the_excerpt_off():
 
 @pytest.mark.parametrize("hold", [False, True], ids=["closed", "kept open"])
 async def test_a_wrong_tcp_reply_is_quoted_without_the_password(hold):
-    async with talker(b"-WRONGPASS hunter2\r\n", hold=hold) as (port, _):
+    async with tcp_server(b"-WRONGPASS hunter2\r\n", hold=hold) as (port, _):
         settings = {"kind": "tcp", "host": "127.0.0.1", "port": port, "send": "AUTH hunter2\r\n", "expect": "OK"}
         _, _, trace = await run(check(**settings), seconds=2.0)
         assert trace.attributes == {"body": "-WRONGPASS ***"}

@@ -34,7 +34,7 @@ from tests.canary.web_server import canary_host, probe, redirect, server, short
         ({"require": ["n > 2", "n > 3"]}, "json_mismatch"),
     ],
 )
-async def test_expectations(expected, reason):
+async def test_expectations_decide_whether_a_response_passes(expected, reason):
     async with server({"/": {"text": '{"n": 3}\n', "headers": [("Vary", "a"), ("Vary", "b")]}}) as site:
         assert (await probe(get=site.url, **expected))[0] == reason
 

@@ -34,7 +34,7 @@ CODES = (200, 204, 301, 404, 500, 999)
         ({"status": "200, 3xx"}, [200, 301], ()),
     ],
 )
-def test_statuses_and_texts_are_told_apart(written, accepted, texts):
+def test_expected_statuses_and_texts_are_distinguished(written, accepted, texts):
     check = short(get=URL, **written)
     assert [code for code in CODES if code in accepted_codes(check.expect_status)] == accepted
     assert check.expect_body == texts
@@ -71,7 +71,7 @@ def test_a_json_text_is_sent_as_it_is(written, body):
         ({"get": f"{URL}a,{URL}b"}, "more than one URL"),
     ],
 )
-def test_what_would_be_misread_is_refused_with_the_remedy(written, remedy):
+def test_ambiguous_settings_are_rejected_with_the_remedy(written, remedy):
     with pytest.raises(ValueError, match=re.escape(remedy)):
         short(**{"get": URL} | written)
 
@@ -111,7 +111,7 @@ FALSE = [
 ]  # fmt: skip
 
 
-async def test_conditions():
+async def test_conditions_are_evaluated():
     assert [text for text in TRUE + FALSE if await parse_condition(text).holds(DOCUMENT, {}, search_here)] == TRUE
 
 

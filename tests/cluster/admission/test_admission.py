@@ -125,7 +125,7 @@ def test_an_on_demand_table_takes_twice_its_previous_peak():
     assert fleet.routers[0].cause is Cause.ACCOUNT
 
 
-def test_which_tables_have_a_limit():
+def test_only_some_tables_have_a_limit():
     """Configured tables have none, -1 is no maximum, and warm throughput raises the start."""
     config = ClusterConfig()
     warm = replace(TABLE, options=TableOptions(on_demand_limits=(-1, -1), warm_units=(20_000, 4000)))

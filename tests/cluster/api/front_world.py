@@ -31,7 +31,7 @@ class Faults(NoFaults):
 
     def __init__(self) -> None:
         self.status: int | None = None
-        self.asked: list[tuple[Any, ...]] = []
+        self.calls: list[tuple[Any, ...]] = []
         self.problem: str | None = None
         self.muted = False
         self.skew_seconds = 0.0
@@ -41,7 +41,7 @@ class Faults(NoFaults):
         return self.status is None and not self.skew_seconds
 
     def error_for(self, *place: Any) -> int | None:
-        self.asked.append(place)
+        self.calls.append(place)
         return self.status
 
     def tls_problem(self, _endpoint: str, /) -> str | None:

@@ -31,7 +31,7 @@ def environment(world, monkeypatch):
 
 @pytest.fixture(scope="module")
 def driver():
-    """The AWS command line inside this process: starting Python anew each time is slow."""
+    """The AWS command line inside this process, because starting Python each time is slow."""
     from awscli.clidriver import create_clidriver
 
     return create_clidriver()
@@ -53,7 +53,7 @@ def aws(world, environment, driver, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("endpoint", ENDPOINTS)
-def test_a_table_is_made_written_and_queried(aws, endpoint):
+def test_a_table_is_created_written_and_queried(aws, endpoint):
     """Create, put and query through one endpoint, as a user types it."""
     table = f"cli-{endpoint}"
     keys = ("--key-schema", "AttributeName=pk,KeyType=HASH", "AttributeName=n,KeyType=RANGE")
@@ -70,8 +70,7 @@ def test_a_table_is_made_written_and_queried(aws, endpoint):
 
 
 @pytest.mark.slow
-def test_the_command_itself(world, environment):
-    """The program on the disk does it too, over HTTPS, trusting our authority."""
+def test_the_installed_command_works_over_https(world, environment):
     url = f"https://{world.router.https}"
     command = [sys.executable, str(AWS), "dynamodb", "list-tables", "--endpoint-url", url]
     trust = {"AWS_CA_BUNDLE": str(world.paths.authority)}

@@ -34,7 +34,7 @@ def item(pk, sk="", **others):
 
 
 @pytest.mark.parametrize("endpoint", ["standard", "fips", "dualstack", "account"])
-def test_every_endpoint_over_http(world, endpoint):
+def test_every_endpoint_works_over_http(world, endpoint):
     """A put through one endpoint's port is counted there and read back."""
     client = world.client(endpoint)
     labels = {"table": "orders", "operation": "write", "endpoint": endpoint, "outcome": "success"}
@@ -43,12 +43,12 @@ def test_every_endpoint_over_http(world, endpoint):
     got = client.get_item(TableName="orders", Key=item(endpoint), ConsistentRead=True)
     assert got["Item"] == item(endpoint, n={"N": "1"})
     assert world.count("store_requests_total", **labels) == before + 1
-    assert world.store.asked[-1] == ("read", "orders", True)
+    assert world.store.calls[-1] == ("read", "orders", True)
 
 
 @pytest.mark.parametrize("endpoint", ["standard", "fips", "dualstack", "account"])
-def test_every_endpoint_over_https(world, endpoint, monkeypatch):
-    """Each endpoint's DNS name shows its own certificate at the one HTTPS address, and is what is counted."""
+def test_every_endpoint_works_over_https(world, endpoint, monkeypatch):
+    """Each DNS name has its own certificate at the shared HTTPS address, and is counted as that endpoint."""
     host, address = world.topology.endpoint_hosts[endpoint], world.router.https
     resolve = socket.getaddrinfo
 
@@ -77,8 +77,8 @@ def test_headers_name_the_path_and_the_checksum(client, world):
     assert error["ResponseMetadata"]["HTTPHeaders"]["x-router"] == "az1-router-1"
 
 
-def test_the_life_of_a_table(client):
-    """A table is created, described, listed, refused a second time, deleted, and then gone."""
+def test_a_table_is_created_described_listed_and_deleted(client):
+    """Creating it twice is rejected."""
     create(client, "life", sort="N")
     table = client.describe_table(TableName="life")["Table"]
     assert table["TableStatus"] == "ACTIVE"
@@ -99,8 +99,7 @@ def test_the_life_of_a_table(client):
     client.get_waiter("table_not_exists").wait(TableName="life")
 
 
-def test_what_a_table_cannot_have_is_refused(client):
-    """Indexes and streams are refused in words, not ignored."""
+def test_unsupported_table_features_are_rejected_with_a_message(client):
     keys = [{"AttributeName": "pk", "KeyType": "HASH"}]
     definitions = [{"AttributeName": "pk", "AttributeType": "S"}]
     index = {"IndexName": "byN", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}
@@ -122,8 +121,8 @@ def test_what_a_table_cannot_have_is_refused(client):
     assert error["Error"]["Code"] == "UnknownOperationException"
 
 
-def test_conditional_writes(client):
-    """A false condition refuses the write, and shows the item if it was asked to."""
+def test_a_false_condition_rejects_the_write(client):
+    """The item is returned on request."""
     put = client.put_item
     put(TableName="orders", Item=item("a", v={"N": "1"}), ConditionExpression="attribute_not_exists(pk)")
     again = {"TableName": "orders", "Item": item("a", v={"N": "2"}), "ConditionExpression": "attribute_not_exists(pk)"}
@@ -144,7 +143,7 @@ def test_conditional_writes(client):
     assert "Attributes" not in client.delete_item(TableName="orders", Key=item("a"), ReturnValues="ALL_OLD")
 
 
-def test_update_returns_what_is_asked_for(client):
+def test_update_returns_the_requested_values(client):
     """NONE, ALL and UPDATED, OLD and NEW."""
     client.put_item(TableName="orders", Item=item("a", n={"N": "1"}, m={"M": {"x": {"N": "1"}, "y": {"N": "2"}}}))
 
@@ -184,8 +183,8 @@ def test_query_pages_ranges_and_filters(client):
 
     def keys(condition, **values):
         given = {":p": {"S": "p"}} | {f":{k}": {"S": v} for k, v in values.items()}
-        asked = base | {"KeyConditionExpression": f"pk = :p AND {condition}", "ExpressionAttributeValues": given}
-        return [i["sk"]["S"] for i in client.query(**asked)["Items"]]
+        query = base | {"KeyConditionExpression": f"pk = :p AND {condition}", "ExpressionAttributeValues": given}
+        return [i["sk"]["S"] for i in client.query(**query)["Items"]]
 
     assert keys("sk BETWEEN :a AND :b", a="s3", b="s5") == ["s3", "s4", "s5"]
     assert keys("sk > :a", a="s7") == ["s8", "s9"]
@@ -206,13 +205,13 @@ def test_numeric_and_binary_sort_keys_are_in_their_own_order(client):
     create(client, "numbers", sort="N")
     for text in ("10", "9", "-1.5", "-20", "0", "1e-3"):
         client.put_item(TableName="numbers", Item={"pk": {"S": "a"}, "sk": {"N": text}})
-    asked = {"KeyConditionExpression": "pk = :p", "ExpressionAttributeValues": {":p": {"S": "a"}}}
-    found = client.query(TableName="numbers", **asked)["Items"]
+    query = {"KeyConditionExpression": "pk = :p", "ExpressionAttributeValues": {":p": {"S": "a"}}}
+    found = client.query(TableName="numbers", **query)["Items"]
     assert [i["sk"]["N"] for i in found] == ["-20", "-1.5", "0", "0.001", "9", "10"]
     create(client, "bytes", sort="B", hash_type="B")
     for raw in (b"\xff", b"\x00\x01", b"\x00"):
         client.put_item(TableName="bytes", Item={"pk": {"B": b"k"}, "sk": {"B": raw}})
-    found = client.query(TableName="bytes", **asked | {"ExpressionAttributeValues": {":p": {"B": b"k"}}})["Items"]
+    found = client.query(TableName="bytes", **query | {"ExpressionAttributeValues": {":p": {"B": b"k"}}})["Items"]
     assert [i["sk"]["B"] for i in found] == [b"\x00", b"\x00\x01", b"\xff"]
     client.delete_table(TableName="numbers")
     client.delete_table(TableName="bytes")
@@ -238,8 +237,8 @@ def test_scan_finds_everything_once(client):
     assert shown["Items"][0].keys() == {"pk"}
 
 
-def test_batches(client, world):
-    """Batches write and read several tables; what the store refuses is unprocessed; all refused is an error."""
+def test_batches_write_and_read_several_tables(client, world):
+    """Rejected items are unprocessed, and it is an error if all are."""
     writes = [{"PutRequest": {"Item": item(f"b{n}")}} for n in range(25)]
     answer = client.batch_write_item(RequestItems={"orders": writes}, ReturnConsumedCapacity="TOTAL")
     assert answer["UnprocessedItems"] == {}
@@ -277,8 +276,8 @@ def test_batches(client, world):
         (ErrorKind.NO_SUCH_TABLE, (400, "ResourceNotFoundException", "customer_fault")),
     ],
 )
-def test_the_backs_refusals(client, world, kind, expected):
-    """Each refusal of the back has its status, its name and its outcome, and names the node that was asked."""
+def test_backend_errors_have_a_status_a_name_and_an_outcome(client, world, kind, expected):
+    """Each also names the node."""
     status, code, outcome = expected
     world.store.failing = StoreError(kind, via=Via(node="az3-node-2", partition="p7"))
     labels = {"table": "orders", "operation": "strong_read", "endpoint": "standard", "outcome": outcome}
@@ -291,17 +290,16 @@ def test_the_backs_refusals(client, world, kind, expected):
 
 
 def test_a_bug_is_an_internal_error(client, world):
-    """An unexpected exception is told as a 500 without its text."""
+    """An unexpected exception gives a 500 without its text."""
     world.store.failing = RuntimeError("the details")
     error = refusal(client.get_item, TableName="orders", Key=item("a"))
     assert (error["Error"]["Code"], error["Error"]["Message"]) == ("InternalServerError", "Internal server error")
 
 
-def test_injected_errors_and_unknown_tables(client, world):
-    """An installed error is answered instead of serving; an unknown table never becomes a label."""
+def test_injected_errors_are_returned_and_unknown_tables_are_no_labels(client, world):
     world.faults.status = 503
     assert refusal(client.put_item, TableName="orders", Item=item("a"))["Error"]["Code"] == "ServiceUnavailable"
-    assert world.faults.asked[-1] == ("az1-router-1", "standard", "write", "orders")
+    assert world.faults.calls[-1] == ("az1-router-1", "standard", "write", "orders")
     world.faults.status = None
     assert refusal(client.get_item, TableName="no-such", Key=item("a"))["Error"]["Code"] == "ResourceNotFoundException"
     labels = {"table": "no-such", "operation": "eventual_read", "endpoint": "standard", "outcome": "customer_fault"}
@@ -309,8 +307,7 @@ def test_injected_errors_and_unknown_tables(client, world):
     assert world.count("store_requests_total", **labels | {"table": ""}) >= 1
 
 
-def test_validation(client):
-    """Mistakes are told in DynamoDB's words."""
+def test_validation_errors_use_dynamodbs_wording(client):
     put, get = client.put_item, client.get_item
     assert message(put, TableName="orders", Item={"sk": {"S": "x"}}) == (
         "One or more parameter values were invalid: Missing the key pk in the item"
@@ -353,8 +350,8 @@ def test_validation(client):
     assert error == "The table does not have the specified index: byN"
 
 
-def test_the_resource_layer(client, world):
-    """boto3's Table, with Python values and its batch writer, works too."""
+def test_the_boto3_resource_layer_works(client, world):
+    """It uses Python values and the batch writer."""
     table = boto3.resource(
         "dynamodb",
         endpoint_url=world.url("account"),
@@ -377,8 +374,7 @@ def test_the_resource_layer(client, world):
     assert found[0]["bin"].value == b"\x00\xff"
 
 
-def test_small_things(client, world):
-    """Endpoints and limits are described; capacity is told."""
+def test_endpoints_limits_and_consumed_capacity_are_described(client, world):
     assert client.describe_endpoints()["Endpoints"][0]["Address"] == str(world.router.http["standard"])
     assert client.describe_limits()["TableMaxReadCapacityUnits"] == 40000
     put = client.put_item(TableName="orders", Item=item("a", b={"S": "x" * 3000}), ReturnConsumedCapacity="INDEXES")

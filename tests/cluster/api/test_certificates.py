@@ -60,8 +60,8 @@ def test_sessions_are_not_resumed(world):
     assert session is None or not session.has_ticket
 
 
-def test_making_again_keeps_what_is_good(tmp_path):
-    """A second start changes nothing; a damaged, mismatched or ageing certificate is made anew under the same authority."""
+def test_a_second_start_keeps_valid_certificates(tmp_path):
+    """A damaged, mismatched or ageing one is reissued under the same authority."""
     config = ClusterConfig(certificates_dir=tmp_path)
     topology = build(config, single=False)
     paths = certificates.ensure(config, topology)
@@ -79,8 +79,7 @@ def test_making_again_keeps_what_is_good(tmp_path):
     assert paths.authority.read_bytes() == first["ca.pem"]
 
 
-def test_keys_are_secret(tmp_path):
-    """Keys can be read by their owner only."""
+def test_only_the_owner_can_read_keys(tmp_path):
     config = ClusterConfig(certificates_dir=tmp_path / "new")
     certificates.ensure(config, build(config, single=False))
     keys = list((tmp_path / "new").glob("*.key"))

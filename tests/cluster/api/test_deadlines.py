@@ -27,8 +27,8 @@ async def served(limits, seconds, work):
         limits.end(task)
 
 
-async def test_who_takes_too_long_is_told_so():
-    """Past its deadline a request ends with TimeoutError, and its task goes on; others are left alone."""
+async def test_a_request_past_its_deadline_times_out():
+    """Its task continues, and other requests are unaffected."""
     limits, released = Deadlines(), asyncio.Event()
     patient = asyncio.create_task(served(limits, 60.0, released.wait()))
     with pytest.raises(TimeoutError):
@@ -38,7 +38,7 @@ async def test_who_takes_too_long_is_told_so():
     assert await patient
 
 
-async def test_a_cancellation_by_another_is_passed_on():
+async def test_an_outside_cancellation_is_passed_on():
     """A connection that is closed cancels its request, whatever its deadline says."""
     limits = Deadlines()
     task = asyncio.create_task(served(limits, 60.0, asyncio.Event().wait()))
@@ -48,8 +48,7 @@ async def test_a_cancellation_by_another_is_passed_on():
         await task
 
 
-async def test_nobody_looks_when_nothing_is_asked():
-    """With the last request the timer ends, and the next request starts it again."""
+async def test_the_timer_runs_only_while_there_are_requests():
     limits = Deadlines()
     for _ in range(2):
         assert await served(limits, 60.0, asyncio.sleep(0, "done")) == "done"

@@ -137,11 +137,13 @@ def test_key_conditions_may_stand_beside_other_expressions(table, key):
 
 def test_attributes_to_get_names_top_level_attributes_in_every_read(table, key):
     """A dot is part of the name, and reserved words are allowed."""
-    asked, wanted = {"AttributesToGet": ["a.b", "null", "no"]}, {"a.b": 1, "null": None}
-    assert read(table, key, **asked) == wanted
-    assert query(table, key, Select="SPECIFIC_ATTRIBUTES", **asked)["Items"] == [wanted]
-    assert table.scan(ScanFilter={"pk": when("EQ", key["pk"])}, ConsistentRead=True, **asked)["Items"] == [wanted]
-    batch = table.meta.client.batch_get_item(RequestItems={"things": {"Keys": [key], "ConsistentRead": True, **asked}})
+    parameters, wanted = {"AttributesToGet": ["a.b", "null", "no"]}, {"a.b": 1, "null": None}
+    assert read(table, key, **parameters) == wanted
+    assert query(table, key, Select="SPECIFIC_ATTRIBUTES", **parameters)["Items"] == [wanted]
+    assert table.scan(ScanFilter={"pk": when("EQ", key["pk"])}, ConsistentRead=True, **parameters)["Items"] == [wanted]
+    batch = table.meta.client.batch_get_item(
+        RequestItems={"things": {"Keys": [key], "ConsistentRead": True, **parameters}}
+    )
     assert batch["Responses"] == {"things": [wanted]}
     for wrong in ([], ["n", "n"]):
         assert outcome(table.get_item, Key=key, AttributesToGet=wrong) == INVALID
@@ -333,9 +335,11 @@ def test_a_foreign_arn_never_reaches_the_local_table(table, key, foreign):
     ("operator", "inside"), [("LT", [-1]), ("LE", [-1, 0]), ("EQ", [0]), ("GE", [0, 1]), ("GT", [1])]
 )
 def test_a_start_key_must_meet_the_key_condition(table, key, operator, inside, forward):
-    asked = {"table": table, "key": key, "sort": when(operator, 0), "ScanIndexForward": forward}
+    parameters = {"table": table, "key": key, "sort": when(operator, 0), "ScanIndexForward": forward}
     for start in (-1, 0, 1):
-        assert outcome(query, **asked, ExclusiveStartKey=key | {"sk": start}) == ("ok" if start in inside else INVALID)
+        assert outcome(query, **parameters, ExclusiveStartKey=key | {"sk": start}) == (
+            "ok" if start in inside else INVALID
+        )
 
 
 def test_a_page_that_reaches_its_limit_names_its_last_key(table, key):

@@ -48,12 +48,12 @@ def request(operation, parameters):
     return Request("POST", "/", headers, msgspec.json.encode(parameters), "standard")
 
 
-async def both(asked, *, short=None, long=None):
+async def both(sent, *, short=None, long=None):
     """The answer the short way (None: it does not take the request) and the long way, without what differs each time."""
-    told = []
-    (short or front()).begin(asked, told.append)
-    (answer,) = told
-    wire = (await (long or front()).answer(asked)).wire(keep=True)
+    responses = []
+    (short or front()).begin(sent, responses.append)
+    (answer,) = responses
+    wire = (await (long or front()).answer(sent)).wire(keep=True)
     return (None if answer is None else _parts(answer)), _parts(wire)
 
 
@@ -81,11 +81,10 @@ KEY = {"pk": {"S": "a"}, "sk": {"S": "b"}}
     more=st.fixed_dictionaries({}, optional={"ReturnValues": st.just("ALL_OLD"), "ConditionExpression": st.none()}),
 )
 @example(item={**KEY, "other": {"N": "01.50"}}, table="orders", more={})
-async def test_a_put_and_what_is_read_afterwards(item, table, more):
-    """Both ways give the same answers, and leave the same item."""
+async def test_a_put_and_later_reads_match_on_both_paths(item, table, more):
     short, long = front(), front()
-    asked = request("PutItem", {"TableName": table, "Item": item, **more})
-    quick, slow = await both(asked, short=short, long=long)
+    sent = request("PutItem", {"TableName": table, "Item": item, **more})
+    quick, slow = await both(sent, short=short, long=long)
     assert quick in (None, slow)
     if quick is not None:
         key = {name: item[name] for name in ("pk", "sk")}
@@ -99,24 +98,24 @@ async def test_a_put_and_what_is_read_afterwards(item, table, more):
 @pytest.mark.slow
 @given(key=ITEMS, more=st.fixed_dictionaries({}, optional={"ConsistentRead": st.sampled_from([True, None, 1])}))
 @example(key=KEY, more={"ConsistentRead": True})
-async def test_a_read_of_nothing(key, more):
-    """Also when the key is not one, the answers are the same."""
+async def test_a_read_of_a_missing_item_matches_on_both_paths(key, more):
+    """So does a read with an invalid key."""
     quick, slow = await both(request("GetItem", {"TableName": "orders", "Key": key, **more}))
     assert quick in (None, slow)
 
 
 @pytest.mark.parametrize("kind", list(ErrorKind))
 @pytest.mark.parametrize("operation", ["GetItem", "PutItem"])
-async def test_what_the_store_refuses(kind, operation):
+async def test_errors_match_on_both_paths(kind, operation):
     """A refusal has the same words, status and headers."""
     store = MemoryStore(failing=StoreError(kind, "why"))
-    asked = request(operation, {"TableName": "orders", "Item" if operation == "PutItem" else "Key": KEY})
-    quick, slow = await both(asked, short=front(store), long=front(store))
+    sent = request(operation, {"TableName": "orders", "Item" if operation == "PutItem" else "Key": KEY})
+    quick, slow = await both(sent, short=front(store), long=front(store))
     assert quick == slow
 
 
-async def test_the_simplest_requests_are_taken():
-    """Else all of the above would prove nothing."""
+async def test_the_simplest_requests_take_the_fast_path():
+    """Otherwise the tests above would prove nothing."""
     for operation, field in (("GetItem", "Key"), ("PutItem", "Item")):
         quick, _ = await both(request(operation, {"TableName": "orders", field: KEY}))
         assert quick is not None

@@ -1,4 +1,4 @@
-"""A router's TLS listener under overload. Clients connect while the loop stands still, as it does when the router is starved."""
+"""A router's TLS listener under overload. Clients connect while the loop is stalled, as when the router is starved."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,7 @@ from tests.ports import free_port
 HOST = "127.0.0.1"
 
 
-class Door:
+class RecordingListener:
     """A listener, the names of the clients whose handshake it began, and why it dropped others."""
 
     def __init__(self, tls, stack):
@@ -45,70 +45,69 @@ class Door:
 
 
 @pytest.fixture
-async def door(tmp_path):
+async def listening(tmp_path):
     config = ClusterConfig(certificates_dir=tmp_path, endpoints=("standard",))
     paths = certificates.ensure(config, build(config, single=False))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(paths.chain("standard"), paths.key("standard"))
     with contextlib.ExitStack() as stack, patch.object(handshakes, "PATIENCE_SECONDS", 60):
-        made = Door(tls, stack)
+        made = RecordingListener(tls, stack)
         yield made
         made.listener.close()
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs POLLRDHUP")
-async def test_clients_that_have_left_cost_no_handshake(door):
+async def test_clients_that_have_left_cost_no_handshake(listening):
     """Wherever they stand in the queue."""
     for number in range(60):
-        client = door.knock(f"c{number}")
+        client = listening.knock(f"c{number}")
         if number not in (10, 40):
             client.close()
-    await door.settled(60)
-    assert (door.greeted, door.dropped) == (["c40", "c10"], ["client_left"] * 58)
+    await listening.settled(60)
+    assert (listening.greeted, listening.dropped) == (["c40", "c10"], ["client_left"] * 58)
 
 
-async def test_the_newest_client_is_served_first_and_all_are_served(door):
+async def test_the_newest_client_is_served_first_and_all_are_served(listening):
     """The newest has the most time left before its own timeout."""
     names = [f"c{number}" for number in range(20)]
     for name in names:
-        door.knock(name)
-    await door.settled(20)
-    assert door.greeted == names[::-1]
+        listening.knock(name)
+    await listening.settled(20)
+    assert listening.greeted == names[::-1]
 
 
-async def test_a_full_queue_drops_its_oldest(door):
+async def test_a_full_queue_drops_its_oldest(listening):
     """So descriptors stay bounded."""
     with patch.object(handshakes, "WAITING_MOST", 2):
         for number in range(5):
-            door.knock(f"c{number}")
-        await door.settled(5)
-    assert (door.greeted, door.dropped) == (["c4", "c3"], ["overloaded"] * 3)
+            listening.knock(f"c{number}")
+        await listening.settled(5)
+    assert (listening.greeted, listening.dropped) == (["c4", "c3"], ["overloaded"] * 3)
 
 
-async def test_a_client_that_has_waited_too_long_is_dropped(door):
+async def test_a_client_that_has_waited_too_long_is_dropped(listening):
     """Also one that has no timeout of its own."""
     with patch.object(handshakes, "PATIENCE_SECONDS", -1):
-        door.knock("late")
-        await door.settled(1)
-    assert door.dropped == ["overloaded"]
+        listening.knock("late")
+        await listening.settled(1)
+    assert listening.dropped == ["overloaded"]
 
 
-async def test_without_descriptors_it_pauses_and_goes_on(door):
+async def test_without_descriptors_it_pauses_and_resumes(listening):
     """It does not spin on a connection that it cannot take."""
-    door.knock("patient")
+    listening.knock("patient")
     with patch.object(socket.socket, "accept", side_effect=OSError(errno.EMFILE, "full")) as accept:
         loop = asyncio.get_running_loop()
         with patch.object(loop, "time", return_value=loop.time()):
             for _ in range(20):
                 await asyncio.sleep(0)
-    await door.settled(1)
-    assert (accept.call_count, door.greeted) == (1, ["patient"])
+    await listening.settled(1)
+    assert (accept.call_count, listening.greeted) == (1, ["patient"])
 
 
-async def test_closing_ends_those_that_wait(door):
-    """Nobody hangs on a router that has stopped."""
-    first, *_ = [door.knock(f"c{number}") for number in range(30)]
-    await door.settled(1)
-    door.listener.close()
+async def test_closing_disconnects_waiting_clients(listening):
+    first, *_ = [listening.knock(f"c{number}") for number in range(30)]
+    await listening.settled(1)
+    listening.listener.close()
     with pytest.raises(ConnectionResetError):
         first.recv(1)

@@ -71,7 +71,7 @@ def test_the_next_request_of_a_client_needs_no_parser():
 
 
 def test_clients_that_are_alike_share_a_head():
-    """Connections of one program cost memory once; those of another are told apart."""
+    """Connections of one program share one cache entry, and another program's get their own."""
     heads = KnownHeads()
     datas = [request(), request(amz_sdk_invocation_id="8"), request(User_Agent="aws-sdk-js")]
     first, second, third = (heads.learn(data, Parsed(data).whole[0][0]) for data in datas)
@@ -80,8 +80,8 @@ def test_clients_that_are_alike_share_a_head():
     assert first.read(datas[2]) is None
 
 
-def test_what_means_something_to_http_is_left_to_the_parser():
-    """A connection that is to be closed, a body in chunks, a second request behind the first, a half one, another host."""
+def test_requests_with_special_http_semantics_go_to_the_parser():
+    """The cases are Connection: close, chunks, a pipelined request, half a request and another host."""
     head = known()
     assert head.read(request(Host="elsewhere")) is None
     assert head.read(request(Connection="close")) is None
@@ -107,8 +107,8 @@ def test_what_means_something_to_http_is_left_to_the_parser():
         min_size=1, max_size=3,
     )
 )  # fmt: skip
-def test_whatever_is_taken_is_what_the_parser_says(changes):
-    """However the bytes are changed, what is read without the parser is one request, and the same to the parser."""
+def test_the_cache_never_disagrees_with_the_parser(changes):
+    """However the bytes are changed, a request that the cache accepts is read identically by the parser."""
     data = request()
     for old, new in changes:
         data = data.replace(old, new, 1)

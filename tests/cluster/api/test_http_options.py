@@ -75,12 +75,14 @@ def test_an_answer_is_compressed_on_request(world, operation, accepted, coding):
 
 def test_a_page_may_call_only_a_store_that_verifies_signatures(world, tmp_path):
     """The preflight allows its headers, and it may read answers and errors."""
-    asking = ORIGIN | {"Access-Control-Request-Headers": "x-amz-target"}
-    assert send(AWSRequest("OPTIONS", f"{world.url()}/", asking))[0]["Access-Control-Allow-Headers"] == "x-amz-target"
+    preflight = ORIGIN | {"Access-Control-Request-Headers": "x-amz-target"}
+    assert (
+        send(AWSRequest("OPTIONS", f"{world.url()}/", preflight))[0]["Access-Control-Allow-Headers"] == "x-amz-target"
+    )
     for body in (GET, b"{}"):
         assert send(signed(world, "GetItem", body, ORIGIN))[0]["Access-Control-Allow-Origin"] == "*"
     with serving(tmp_path, signatures="off") as unguarded:
-        assert "Access-Control-Allow-Origin" not in send(AWSRequest("OPTIONS", f"{unguarded.url()}/", asking))[0]
+        assert "Access-Control-Allow-Origin" not in send(AWSRequest("OPTIONS", f"{unguarded.url()}/", preflight))[0]
 
 
 def test_a_presigned_request_is_served_unchanged_until_it_expires(world, monkeypatch):

@@ -47,10 +47,10 @@ def signed(world, body, *, operation="PutItem", secret=SECRET, key_id=ACCESS_KEY
     return "\r\n".join(["POST / HTTP/1.1", *lines, "", ""]).encode() + body
 
 
-def ask(world, data, *, patience=8.0):
+def ask(world, data, *, timeout=8.0):
     """Send bytes on a connection of its own; status, headers and body of the answer."""
     address = world.router.http["standard"]
-    with socket.create_connection((address.host, address.port), timeout=patience) as connection:
+    with socket.create_connection((address.host, address.port), timeout=timeout) as connection:
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             connection.sendall(data)
         return read_answer(connection)
@@ -83,8 +83,8 @@ def unsigned(operation=b"ListTables", body=b"{}"):
     return UNSIGNED % (operation, len(body)) + body
 
 
-def test_a_good_request_by_hand_is_served(world):
-    """The test's own way of signing is right, so that the refusals below mean something."""
+def test_a_correctly_signed_manual_request_is_served(world):
+    """This shows that the rejections below are not caused by the test's own signing."""
     status, headers, body = ask(world, signed(world, GOOD))
     assert (status, body) == (200, b"{}")
     assert headers["content-type"] == "application/x-amz-json-1.0"
@@ -116,7 +116,7 @@ def test_a_good_request_by_hand_is_served(world):
         (lambda w: signed(w, GOOD, operation="ExecuteStatement"), "UnknownOperationException", "unknown_operation"),
     ],
 )  # fmt: skip
-def test_refusals_are_named_and_counted(world, make, expected, reason):
+def test_rejections_are_named_and_counted(world, make, expected, reason):
     """What is not signed, not readable or not known is a 400 of its own name, and one count."""
     before = world.refused(reason)
     answer = ask(world, make(world))
@@ -125,7 +125,7 @@ def test_refusals_are_named_and_counted(world, make, expected, reason):
     assert world.refused(reason) == before + 1
 
 
-def test_signatures_grow_old(world):
+def test_old_signatures_are_rejected(world):
     """A router whose clock is 16 minutes off refuses everybody; one that is 14 minutes off nobody."""
     request = signed(world, GOOD)
     for skew, status in ((16 * 60, 400), (-16 * 60, 400), (14 * 60, 200), (-14 * 60, 200)):
@@ -155,7 +155,7 @@ def test_signatures_grow_old(world):
         (lambda w: b"GET /etc/passwd HTTP/1.1\r\nHost: x\r\n\r\n", 404, "not_found"),
     ],
 )  # fmt: skip
-def test_bad_http_is_told_and_counted(world, make, status, reason):
+def test_bad_http_is_rejected_and_counted(world, make, status, reason):
     """What is no HTTP, too large or elsewhere gets its status, and one count."""
     before = world.refused(reason)
     answer = ask(world, make(world))
@@ -186,7 +186,7 @@ def test_all_large_bodies_together_are_limited(world):
 
 
 def test_a_10_mb_item_is_refused_to_a_real_client(world):
-    """boto3 is told, not cut off."""
+    """boto3 gets an error instead of a closed connection."""
     before = world.refused("too_large")
     with pytest.raises(ClientError) as caught:
         world.client().put_item(
@@ -196,8 +196,8 @@ def test_a_10_mb_item_is_refused_to_a_real_client(world):
     assert world.refused("too_large") == before + 1
 
 
-def test_slow_and_silent_clients_are_let_go(world):
-    """An unfinished request is told a timeout; a silent connection is closed."""
+def test_slow_and_silent_clients_are_disconnected(world):
+    """An unfinished request gets a timeout response first."""
     address = world.router.http["standard"]
     before = world.refused("timeout")
     with (
@@ -211,8 +211,8 @@ def test_slow_and_silent_clients_are_let_go(world):
     assert world.refused("timeout") == before + 1
 
 
-def test_more_connections_than_allowed_are_told_so(world):
-    """Beyond the limit a connection gets a 503, and room comes back when others close."""
+def test_connections_over_the_limit_get_a_503(world):
+    """New ones are accepted when others close."""
     address = world.router.http["standard"]
     before = world.refused("too_many_connections")
     with contextlib.ExitStack() as stack:
@@ -247,7 +247,7 @@ def test_pipelined_and_kept_connections_are_answered_in_order(world):
         assert connection.recv(10) == b""
 
 
-def test_ping_and_metrics(world):
+def test_ping_and_metrics_respond(world):
     """A router says that it is healthy with DynamoDB's checksum, and shows its metrics unless they are muted."""
     status, headers, body = ask(world, b"GET / HTTP/1.1\r\nHost: dynamodb.us-east-1.amazonaws.com\r\n\r\n")
     assert (status, body) == (200, b"healthy: dynamodb.us-east-1.amazonaws.com ")
@@ -268,7 +268,7 @@ def test_ping_and_metrics(world):
 
 
 def test_signatures_can_be_switched_off(tmp_path):
-    """`parse` wants a header but not a true one; `off` wants none."""
+    """`parse` needs a header but does not verify it, and `off` needs none."""
     forged = {
         "Authorization": "AWS4-HMAC-SHA256 Credential=a/20260101/x/dynamodb/aws4_request, SignedHeaders=host, Signature=0"
     }

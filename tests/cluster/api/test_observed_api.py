@@ -139,12 +139,12 @@ def test_removing_a_nested_path_fails_only_if_the_item_exists(client, key, path)
         ("SET l = list_append(:v, list_append(:v, :v))", "function: list_append"),
     ],
 )
-def test_refused_update_expressions(client, key, expression, words):
+def test_invalid_update_expressions_are_rejected(client, key, expression, words):
     update = {"UpdateExpression": expression, "ExpressionAttributeValues": {":v": LIST}}
     assert words in message(client.update_item, TableName="notes", Key=key, **update)
 
 
-def test_underscores_and_nested_functions_that_are_allowed(client, key):
+def test_underscores_and_some_nested_functions_are_allowed(client, key):
     client.update_item(
         TableName="notes",
         Key=key,

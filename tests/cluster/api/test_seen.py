@@ -31,14 +31,14 @@ def test_a_request_is_found_by_either_id() -> None:
     assert seen.find(["nobody", "", "zz" * 26], 110.0).found == ()
 
 
-def test_a_request_under_way_has_been_seen() -> None:
-    """Who gave up before the router did learns that it was there."""
+def test_a_request_in_flight_is_recorded() -> None:
+    """A client that timed out first can learn that its request arrived."""
     found = remembered((1, "slow", 0, 0.0)).find(["slow"], 104.0).found
     assert [(f.status, f.at, f.duration_ms) for f in found] == [(0, 100.0, 4000.0)]
 
 
 def test_many_good_requests_do_not_push_out_a_failure() -> None:
-    """Failures and slow ones are kept apart; from when on all is known is said."""
+    """Failures and slow requests are kept separately, and the response says since when the record is complete."""
     seen = SeenRequests(0.0)
     for i in range(KEPT_GOOD + 10):
         seen.arrived(i, f"c{i}", float(i))
@@ -48,8 +48,7 @@ def test_many_good_requests_do_not_push_out_a_failure() -> None:
     assert kept.since == 10.0  # the oldest good one that is still there
 
 
-def test_questions_are_bounded() -> None:
-    """So many ids at once, so many questions a second; a new second begins anew."""
+def test_lookups_are_limited_in_size_and_rate() -> None:
     seen = remembered((1, "last", 200, 0.1))
     assert not seen.find([*(str(i) for i in range(IDS_MAX)), "last"], 110.0).found
     assert [seen.admits(5.0) for _ in range(ASKED_PER_SECOND + 1)] == [True] * ASKED_PER_SECOND + [False]
@@ -75,13 +74,13 @@ def world(tmp_path_factory):
         yield served
 
 
-def asked(world, ids):
+def look_up(world, ids):
     address = next(iter(world.router.http.values()))
     with urllib.request.urlopen(f"http://{address.host}:{address.port}/requests?ids={','.join(ids)}") as answer:
         return json.load(answer)
 
 
-def test_a_router_tells_over_http_what_became_of_boto3_s_requests(world):
+def test_a_router_reports_the_outcomes_of_boto3_requests_over_http(world):
     """A good one and a failed one, by the id in the answer and by the SDK's own."""
     client = world.client()
     calls = []
@@ -94,9 +93,9 @@ def test_a_router_tells_over_http_what_became_of_boto3_s_requests(world):
     world.store.failing = None
     theirs = calls[-1]["amz-sdk-invocation-id"]
     theirs = theirs.decode() if isinstance(theirs, bytes) else theirs
-    told = asked(world, [good, theirs])
-    statuses = {one["id"]: one["status"] for one in told["found"]}
+    found = look_up(world, [good, theirs])
+    statuses = {one["id"]: one["status"] for one in found["found"]}
     assert statuses == {good: 200, theirs: caught.value.response["ResponseMetadata"]["HTTPStatusCode"]}
     with pytest.raises(urllib.error.HTTPError) as refused:
-        asked(world, [str(i) for i in range(IDS_MAX + 1)])
+        look_up(world, [str(i) for i in range(IDS_MAX + 1)])
     assert refused.value.code == 503

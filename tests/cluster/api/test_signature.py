@@ -39,8 +39,7 @@ def test_the_scope_must_be_dynamodb():
         Keyring({"AK": "s"}).verify(signed(service="s3"), b"{}", time.time())
 
 
-def test_what_matters_must_be_signed():
-    """A target that was added afterwards is refused."""
+def test_the_target_header_must_be_signed():
     headers = signed()
     headers["authorization"] = headers["authorization"].replace(";x-amz-target", "")
     with pytest.raises(ApiError, match="must be a signed header"):
@@ -88,8 +87,7 @@ _CHANGES = ["nothing", "body", "signature", "host", "x-amz-target", "x-amz-date"
 
 @pytest.mark.parametrize("late", [0.0, 3600.0, -3600.0])
 @pytest.mark.parametrize("how", [*_CHANGES, "no signature", "odd signature", "trailing"])
-def test_a_known_client_is_judged_as_a_new_one(how, late):
-    """What a keyring remembers of a client changes no verdict and no word of a refusal."""
+def test_caching_a_client_changes_no_verdict_or_error_message(how, late):
 
     def verdict(keyring):
         try:
@@ -103,7 +101,7 @@ def test_a_known_client_is_judged_as_a_new_one(how, late):
     assert verdict(known) == verdict(Keyring({"AK": "s"}))
 
 
-def test_only_true_requests_are_remembered():
+def test_only_verified_requests_are_cached():
     """Nobody without a secret can fill a keyring's memory."""
     keyring = Keyring({"AK": "s"})
     for number in range(20):
@@ -115,15 +113,14 @@ def test_only_true_requests_are_remembered():
     assert 0 < len(keyring._known) <= 256
 
 
-def test_the_canonical_form():
-    """As the AWS General Reference shows it."""
+def test_the_canonical_request_matches_the_aws_reference():
     text = canonical_request({"host": "h", "x": " a   b "}, ("host", "x"), b"")
     empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
     assert text == f"POST\n/\n\nhost:h\nx:a b\n\nhost;x\n{empty}"
 
 
-def test_every_refusal_of_the_back_has_a_meaning():
-    """No ErrorKind is left out; only 5xx are the server's fault; a throttle is nobody's."""
+def test_every_backend_error_has_an_outcome():
+    """Only a 5xx is the server's fault, and a throttle is nobody's."""
     assert set(KINDS) == set(ErrorKind)
     for kind, name in KINDS.items():
         meaning = MEANINGS[name]

@@ -75,7 +75,7 @@ def test_a_wrong_update_changes_nothing(client, change, complaint):
     assert client.describe_table(**NAME)["Table"] == before
 
 
-def test_what_create_table_takes_is_shown(client):
+def test_settings_given_to_create_table_are_described(client):
     """Settings, tags and the policy come back; an update leaves alone what it does not name."""
     client.create_table(
         TableName="full",
@@ -146,13 +146,13 @@ def test_time_to_live_is_enabled_and_disabled_once(client):
 
 def test_one_answer_names_every_broken_constraint(client):
     """Nested fields are named by their place, and a batch must ask for something."""
-    said = message(client.put_item, TableName="a!", ReturnValues="SOME")
-    assert said.startswith("4 validation errors detected: ")
-    assert [said.count(f"at '{place}'") for place in ("tableName", "item", "returnValues")] == [2, 1, 1]
+    text = message(client.put_item, TableName="a!", ReturnValues="SOME")
+    assert text.startswith("4 validation errors detected: ")
+    assert [text.count(f"at '{place}'") for place in ("tableName", "item", "returnValues")] == [2, 1, 1]
     schema = [{"AttributeName": "pk", "KeyType": role} for role in ("HASH", "SORT", "RANGE")]
-    said = message(client.create_table, **NAME | KEYS | {"KeySchema": schema})
-    assert "'keySchema.2.member.keyType'" in said
-    assert "length less than or equal to 2" in said
+    text = message(client.create_table, **NAME | KEYS | {"KeySchema": schema})
+    assert "'keySchema.2.member.keyType'" in text
+    assert "length less than or equal to 2" in text
     assert "greater than or equal to 1" in message(client.batch_write_item, RequestItems={"things": []})
 
 

@@ -19,7 +19,7 @@ PLACE = Place(table="t", partition="0", group=GROUP, start=0, end=2**64 - 1)
 BALLOT = Ballot(1, "n1")
 
 
-class Inline:
+class InlineWorker:
     """A worker that does the work at once."""
 
     async def run(self, work):
@@ -53,7 +53,7 @@ def rows_after(entries):
 
 
 @dataclasses.dataclass
-class Counted:
+class AgentCounts:
     """What an agent counted."""
 
     segments: int = 0
@@ -79,7 +79,7 @@ class Peer:
     def __init__(self, world, name):
         self.world, self.name = world, name
         self.log, self.first, self.committed, self.alive = {}, 1, 0, True
-        self.counted = Counted()
+        self.counted = AgentCounts()
         self.open()
 
     def open(self):
@@ -87,9 +87,11 @@ class Peer:
         self.agent = ArchiveAgent(
             self.name,
             store=self.world.store,
-            worker=Inline(),
+            worker=InlineWorker(),
             limits=self.world.limits,
-            snapshots=Snapshots(Inline(), every=self.world.every, retention_days=None, wall=lambda: self.world.now),
+            snapshots=Snapshots(
+                InlineWorker(), every=self.world.every, retention_days=None, wall=lambda: self.world.now
+            ),
             sources=lambda: [self],
             counts=self.counted,
             clock=lambda: self.world.now,

@@ -42,8 +42,7 @@ def view(**changes):
     return View(**{**usual, "oldest_at": 100.0, "searched": 1, **changes})
 
 
-def test_what_an_agent_does_next():
-    """The table of decisions: who seals when, who looks when, and when nothing is to be done."""
+def test_an_agents_next_step_follows_the_decision_table():
     limits = Limits(seal_seconds=10.0)
     following = Verify(segment_key(GROUP, 21))
     for seen, at, expected in [
@@ -101,7 +100,7 @@ def test_a_follower_takes_over_from_a_leader_that_does_not_seal():
     run(story())
 
 
-def test_a_mismatch_stops_truncation_until_it_is_mended():
+def test_a_mismatch_stops_truncation_until_it_is_repaired():
     """A replica whose log differs from the archive keeps its log, counts it, and goes on when the object is put right."""
 
     async def story():
@@ -121,8 +120,8 @@ def test_a_mismatch_stops_truncation_until_it_is_mended():
     run(story())
 
 
-def test_a_damaged_object_is_not_taken_for_archived():
-    """An object that has rotted does not let anybody's log go; taken away, it is archived anew by whoever still has the entries."""
+def test_a_damaged_object_does_not_count_as_archived():
+    """No log is truncated for it. Once it is removed, a replica that has the entries archives them again."""
 
     async def story():
         world = World()
@@ -142,7 +141,7 @@ def test_a_damaged_object_is_not_taken_for_archived():
     run(story())
 
 
-def test_whoever_verifies_writes_the_manifest_that_is_missing():
+def test_a_verifier_writes_a_missing_manifest():
     """A sealer that dies between segment and manifest leaves a segment that others complete."""
 
     async def story():
@@ -172,7 +171,7 @@ def test_whoever_verifies_writes_the_manifest_that_is_missing():
     run(story())
 
 
-def test_two_that_seal_at_once_agree_on_one_segment():
+def test_two_replicas_that_seal_at_once_agree_on_one_segment():
     """Of two replicas that seal from the same LSN to different ends one wins, and the other takes the winner's end for its own."""
 
     async def story():
@@ -221,7 +220,7 @@ def test_a_replica_that_lags_behind_the_archive_waits():
     run(story())
 
 
-def test_a_replica_that_begins_in_the_middle_finds_its_place():
+def test_a_replica_that_starts_in_the_middle_finds_its_segment():
     """A replica built from a snapshot, or restarted, finds the segment that its log begins in and goes on from there."""
 
     async def story():
@@ -242,7 +241,7 @@ def test_a_replica_that_begins_in_the_middle_finds_its_place():
 
 
 @pytest.mark.slow
-def test_a_replica_that_starts_again_is_soon_level_with_the_archive():
+def test_a_restarted_replica_soon_catches_up_with_the_archive():
     """It compares a log of two hundred segments with the archive, and archives new entries again, in twenty seconds."""
 
     async def story():
@@ -258,8 +257,8 @@ def test_a_replica_that_starts_again_is_soon_level_with_the_archive():
     run(story())
 
 
-def test_a_hole_that_nobody_can_fill_is_told_and_bridged():
-    """When no replica has the missing entries any more, it is counted, and the chain goes on behind a snapshot of the leader's rows."""
+def test_a_gap_that_no_replica_can_fill_is_counted_and_bridged():
+    """The chain continues after a snapshot of the leader's rows."""
 
     async def story():
         world = World()
@@ -281,8 +280,8 @@ def test_a_hole_that_nobody_can_fill_is_told_and_bridged():
     run(story())
 
 
-def test_a_stalled_archive_does_not_keep_a_round_waiting():
-    """An archive that refuses is asked once a round at most, and is taken up again when it answers."""
+def test_a_stalled_archive_does_not_delay_a_round():
+    """It is tried at most once a round, and used again when it responds."""
 
     async def story():
         world = World()
@@ -329,8 +328,8 @@ EVENT = st.one_of(
 )
 
 
-class Players:
-    """The replicas of a world, each in a round of its own that may be anywhere between two calls to the archive."""
+class InterleavedReplicas:
+    """The replicas of a world, each in its own round, which may be paused between any two calls to the archive."""
 
     def __init__(self):
         self.world = World(store=GatedStore(), seal_entries=4)
@@ -417,11 +416,11 @@ class Players:
 @pytest.mark.proof(part="store")
 @settings(max_examples=100, deadline=None)
 @given(st.lists(EVENT, max_size=60))
-def test_any_order_of_events_leaves_one_chain_and_forgets_nothing(events):
+def test_any_order_of_events_leaves_one_chain_and_loses_nothing(events):
     """Stalls, crashes, changes of leader and any interleaving leave one chain without holes, and no log is cut beyond it."""
 
     async def story():
-        players = Players()
+        players = InterleavedReplicas()
         for event in events:
             await players.happen(*event)
             players.check()

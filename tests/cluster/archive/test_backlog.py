@@ -37,7 +37,7 @@ def test_every_segment_is_within_its_limits_and_nothing_is_left_out(rounds):
     assert backlog.cut(position, len(log), between, LIMITS)[0] == len(log)
 
 
-def test_no_entry_is_looked_at_while_rounds_fit():
+def test_entries_are_not_inspected_while_whole_rounds_fit():
     """The end of a full segment follows from the rounds' sizes alone."""
     log = [Entry(lsn, Ballot(1, "n"), b"") for lsn in range(1, 13)]
     backlog = Backlog()

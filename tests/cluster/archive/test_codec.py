@@ -89,7 +89,7 @@ def test_the_last_partition_holds_the_last_position_of_the_ring():
     assert not Place(table="t", partition="0", group=GROUP, start=0, end=5).holds(5)
 
 
-def test_a_manifest_says_what_is_inside():
+def test_a_manifest_describes_its_segment():
     """The manifest has range, times, size, digest and the membership that a segment carries, and survives its JSON."""
     members = (Member("n1", "az1"), Member("n2", "az2"), Member("n3", "az3", log_only=True))
     entries = (entry(5, at=10.5), Entry(6, BALLOT, b"", members), Entry(7, BALLOT, b""), entry(8, at=12.25))
@@ -117,8 +117,7 @@ def test_a_snapshot_holds_exactly_its_rows(entries):
 
 
 @given(st.text("abc-/0", min_size=1).filter(lambda g: not g.startswith("/")), st.integers(0, 10**19))
-def test_a_name_taken_apart_and_put_together_is_the_same(group, lsn):
-    """Names of objects and manifests can be read back, and sort as their LSNs do."""
+def test_object_names_round_trip_and_sort_by_lsn(group, lsn):
     for name in (segment_key(group, lsn), snapshot_key(group, lsn)):
         for one in (name, manifest_key(name)):
             assert str(parse(one)) == one

@@ -15,7 +15,7 @@ from cluster.archive.reference import LATEST, Until
 from cluster.archive.restore import NotArchived, read_table
 from cluster.archive.snapshot_writer import DAY_SECONDS, Snapshots
 from cluster.replication.messages import Entry
-from tests.cluster.archive.archive_world import BALLOT, GROUP, Inline, World, entry, rows_after, run
+from tests.cluster.archive.archive_world import BALLOT, GROUP, InlineWorker, World, entry, rows_after, run
 from tests.cluster.archive.archived_tables import archived_table, put_segment, table
 
 
@@ -28,7 +28,7 @@ async def archive(entries, cuts, snapshots_at=()):
         await put_segment(store, entries[start:end])
         start = end
     for lsn in snapshots_at:
-        made = (await rebuild(store, GROUP, Inline(), Until(lsn=lsn))).snapshot()
+        made = (await rebuild(store, GROUP, InlineWorker(), Until(lsn=lsn))).snapshot()
         data = snapshot.encode(made)
         await store.put_if_absent(snapshot_key(GROUP, lsn), data)
         described = segment.encode_manifest(snapshot.manifest(made, data))
@@ -51,17 +51,17 @@ LOG = st.lists(
 @pytest.mark.slow
 @settings(deadline=None)
 @given(LOG, st.sets(st.integers(1, 40), max_size=6), st.data())
-def test_the_reference_is_what_the_writes_make_as_of_any_lsn(log, cuts, data):
+def test_a_rebuild_matches_the_writes_as_of_any_lsn(log, cuts, data):
     """Rows rebuilt up to an LSN are those that the log's entries make, wherever segments are cut and snapshots lie."""
 
     async def story():
         lsn = data.draw(st.integers(1, len(log)))
         snapshots = data.draw(st.sets(st.integers(1, len(log)), max_size=2))
         store = await archive(log, cuts, sorted(snapshots))
-        found = await rebuild(store, GROUP, Inline(), Until(lsn=lsn))
+        found = await rebuild(store, GROUP, InlineWorker(), Until(lsn=lsn))
         assert (found.lsn, found.complete) == (lsn, True)
         assert found.ordered() == rows_after(log[:lsn])
-        latest = await rebuild(store, GROUP, Inline(), LATEST)
+        latest = await rebuild(store, GROUP, InlineWorker(), LATEST)
         assert latest.ordered() == rows_after(log)
 
     run(story())
@@ -70,7 +70,7 @@ def test_the_reference_is_what_the_writes_make_as_of_any_lsn(log, cuts, data):
 @pytest.mark.slow
 @settings(deadline=None)
 @given(LOG, st.sets(st.integers(1, 40), max_size=6), st.floats(999.0, 1016.0), st.data())
-def test_the_reference_is_what_the_writes_make_as_of_any_time(log, cuts, at, data):
+def test_a_rebuild_matches_the_writes_as_of_any_time(log, cuts, at, data):
     """Rows rebuilt as of a time are those of the log before the first change made later."""
 
     async def story():
@@ -78,29 +78,29 @@ def test_the_reference_is_what_the_writes_make_as_of_any_time(log, cuts, at, dat
         store = await archive(log, cuts, sorted(snapshots))
         later = [one.lsn for one in log if one.payload and (segment.changed_at(one) or 0.0) > at]
         expected = log[: min(later) - 1] if later else log
-        found = await rebuild(store, GROUP, Inline(), Until(at=at))
+        found = await rebuild(store, GROUP, InlineWorker(), Until(at=at))
         assert found.ordered() == rows_after(expected)
 
     run(story())
 
 
-async def test_a_hole_is_never_passed_over():
-    """A missing segment ends a rebuild with the LSN that is missing; as of an LSN before it all is well."""
+async def test_a_missing_segment_stops_a_rebuild():
+    """The error names the missing LSN. A rebuild up to an earlier LSN succeeds."""
     log = [entry(lsn) for lsn in range(1, 10)]
     store = await archive(log, {3, 6})
     await store.delete(segment_key(GROUP, 4))
-    assert (await rebuild(store, GROUP, Inline(), Until(lsn=3))).complete
+    assert (await rebuild(store, GROUP, InlineWorker(), Until(lsn=3))).complete
     with pytest.raises(Gap) as found:
-        await rebuild(store, GROUP, Inline())
+        await rebuild(store, GROUP, InlineWorker())
     assert found.value.lsn == 4
 
 
 async def test_an_archive_that_ends_too_early_says_so():
     """A reference as of an LSN that is not archived yet is marked as not complete."""
     store = await archive([entry(1), entry(2)], ())
-    found = await rebuild(store, GROUP, Inline(), Until(lsn=5))
+    found = await rebuild(store, GROUP, InlineWorker(), Until(lsn=5))
     assert (found.lsn, found.complete) == (2, False)
-    assert not (await rebuild(store, "other/0", Inline(), LATEST)).rows
+    assert not (await rebuild(store, "other/0", InlineWorker(), LATEST)).rows
 
 
 async def test_what_the_agents_archive_can_be_rebuilt_and_is_whole():
@@ -110,9 +110,9 @@ async def test_what_the_agents_archive_can_be_rebuilt_and_is_whole():
         world.write(5)
         await world.pass_time(2)
     await world.pass_time(30)
-    found = await rebuild(world.store, GROUP, Inline())
+    found = await rebuild(world.store, GROUP, InlineWorker())
     assert found.ordered() == rows_after(world.entries)
-    audit = await verify(world.store, GROUP, Inline())
+    audit = await verify(world.store, GROUP, InlineWorker())
     assert (audit.findings, audit.first, audit.last, audit.entries) == ([], 1, 40, 40)
     assert audit.snapshots >= 3
     assert await archived_groups(world.store) == (GROUP,)
@@ -134,40 +134,40 @@ async def test_what_the_agents_archive_can_be_rebuilt_and_is_whole():
     ],
 )
 async def test_the_audit_finds_damage_and_names_object_and_lsn(harm, reason, lsn):
-    """A rotten, missing, misplaced or cut object or manifest is found, with the name of the object."""
+    """A corrupt, missing, misplaced or truncated object or manifest is found and named."""
     store = await archive([entry(n, f"p{n}") for n in range(1, 10)], {3, 6}, (3, 6))
-    assert (await verify(store, GROUP, Inline())).findings == []
+    assert (await verify(store, GROUP, InlineWorker())).findings == []
     harm(store)
-    findings = (await verify(store, GROUP, Inline())).findings
+    findings = (await verify(store, GROUP, InlineWorker())).findings
     assert reason in [finding.reason for finding in findings]
     assert all(finding.key and finding.key.startswith(GROUP) for finding in findings)
     if lsn is not None:
         assert lsn in [finding.lsn for finding in findings]
 
 
-async def test_the_audit_finds_a_snapshot_that_is_not_what_the_log_makes():
+async def test_the_audit_finds_a_snapshot_that_differs_from_the_log():
     """A snapshot with sound checksums and other rows than the segments make is found."""
     store = await archive([entry(n, f"p{n}") for n in range(1, 7)], {3}, ())
-    made = (await rebuild(store, GROUP, Inline(), Until(lsn=2))).snapshot()
+    made = (await rebuild(store, GROUP, InlineWorker(), Until(lsn=2))).snapshot()
     false = msgspec.structs.replace(made, lsn=3)
     data = snapshot.encode(false)
     store.objects[snapshot_key(GROUP, 3)] = data
     store.objects[manifest_key(snapshot_key(GROUP, 3))] = segment.encode_manifest(snapshot.manifest(false, data))
-    findings = (await verify(store, GROUP, Inline())).findings
+    findings = (await verify(store, GROUP, InlineWorker())).findings
     assert [(f.reason, f.lsn) for f in findings] == [("mismatch", 3)]
 
 
 async def test_retention_keeps_every_restore_within_it():
-    """What is older than the retention goes; every time within it can still be restored, and the audit is content."""
+    """Older objects are removed, every time within the retention can be restored, and the audit passes."""
     log = [entry(n, f"p{n % 4}", b"%d" % n, at=n * DAY_SECONDS) for n in range(1, 21)]
     store = await archive(log, {5, 10, 15}, (5, 10, 15))
-    kept = Snapshots(Inline(), every=1, retention_days=7.0, wall=lambda: 20 * DAY_SECONDS)
+    kept = Snapshots(InlineWorker(), every=1, retention_days=7.0, wall=lambda: 20 * DAY_SECONDS)
     assert await kept.expire(store, GROUP) > 0
     assert inventory(GROUP, store.objects).segments == (11, 16)
     for day in range(13, 21):
-        found = await rebuild(store, GROUP, Inline(), Until(at=day * DAY_SECONDS))
+        found = await rebuild(store, GROUP, InlineWorker(), Until(at=day * DAY_SECONDS))
         assert found.ordered() == rows_after(log[:day])
-    assert (await verify(store, GROUP, Inline())).findings == []
+    assert (await verify(store, GROUP, InlineWorker())).findings == []
 
 
 @pytest.mark.parametrize("upto", [4, 17, 30])
@@ -175,11 +175,11 @@ async def test_a_table_is_restored_as_of_one_time_over_all_partitions(upto):
     """Every partition is rebuilt as of the same second, and the definition comes out of the archived catalogue."""
     store = MemoryStore()
     await archived_table(store, lambda n: 100.0 + n)
-    found = await read_table(store, "orders", Inline(), at=100.0 + upto)
+    found = await read_table(store, "orders", InlineWorker(), at=100.0 + upto)
     assert found.table == table()
     assert found.count == upto
     assert {int(item["n"]["N"]) for item in found.items()} == set(range(1, upto + 1))
-    latest = await read_table(store, "orders", Inline(), at=None)
+    latest = await read_table(store, "orders", InlineWorker(), at=None)
     assert latest.count == 30
 
 
@@ -188,11 +188,11 @@ async def test_a_table_that_was_not_there_is_refused():
     store = MemoryStore()
     await archived_table(store, lambda n: 100.0 + n)
     with pytest.raises(NotArchived, match="no table"):
-        await read_table(store, "orders", Inline(), at=4.0)
+        await read_table(store, "orders", InlineWorker(), at=4.0)
     with pytest.raises(NotArchived, match="it knows: orders"):
-        await read_table(store, "sessions", Inline(), at=None)
+        await read_table(store, "sessions", InlineWorker(), at=None)
     with pytest.raises(NotArchived):
-        await read_table(MemoryStore(), "orders", Inline(), at=None)
+        await read_table(MemoryStore(), "orders", InlineWorker(), at=None)
 
 
 async def test_damage_in_the_archive_stops_a_restore():
@@ -202,4 +202,4 @@ async def test_damage_in_the_archive_stops_a_restore():
     key = next(name for name in store.objects if name.startswith("orders") and name.endswith(".wal"))
     store.rot(key)
     with pytest.raises(Damage, match="orders"):
-        await read_table(store, "orders", Inline(), at=None)
+        await read_table(store, "orders", InlineWorker(), at=None)

@@ -13,9 +13,9 @@ from cluster.config import ArchiveConfig
 from cluster.contract.store import ErrorKind, StoreError
 from cluster.control import catalogue
 from cluster.faults.fault import Fault
-from tests.cluster.archive.archive_world import Inline
+from tests.cluster.archive.archive_world import InlineWorker
 
-PATIENCE_SECONDS = 30
+TIMEOUT_SECONDS = 30
 
 
 @pytest.fixture(autouse=True)
@@ -41,7 +41,7 @@ def archived(region):
 
 async def eventually(condition, *arguments):
     """Wait until it is so."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         while not condition(*arguments):
             await asyncio.sleep(0.05)
 
@@ -57,13 +57,13 @@ async def whole(path):
     store = DirectoryStore(path)
     groups = await archived_groups(store)
     for group in groups:
-        assert (await verify(store, group, Inline())).findings == []
+        assert (await verify(store, group, InlineWorker())).findings == []
     return len(groups)
 
 
 async def values(path, at=None):
     """The canary table as the archive has it."""
-    restored = await read_table(DirectoryStore(path), "canary", Inline(), at=at)
+    restored = await read_table(DirectoryStore(path), "canary", InlineWorker(), at=at)
     return {item["pk"]["S"]: item["v"]["S"] for item in restored.items()}
 
 
@@ -140,7 +140,10 @@ async def test_a_zone_that_cannot_archive_does_not_hold_the_others_up(region, tm
 
 @pytest.mark.slow
 async def test_writes_are_shed_before_the_disk_is_full_and_come_back(make_region, tmp_path):
-    """A stalled archive lets the log grow to its budget; then writes are refused in words, reads go on, and afterwards all is well."""
+    """A stalled archive lets the log grow to its budget.
+
+    Writes are then rejected with a reason while reads continue.
+    """
     archive = ArchiveConfig(directory=tmp_path / "archive", seal_seconds=0.5, wal_budget_bytes=1024 * 1024)
     region = make_region(archive=archive)
     await region.start()

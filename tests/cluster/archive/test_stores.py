@@ -83,8 +83,7 @@ async def test_a_removed_object_is_gone(store):
     assert await store.get("g/0/1.wal") is None
 
 
-async def test_the_agents_fill_any_store(store):
-    """Three replicas archive and verify their log in every kind of store."""
+async def test_the_agents_work_with_every_kind_of_store(store):
     world = World(store=store)
     world.write(7)
     await world.pass_time(30)
@@ -137,7 +136,10 @@ def _without_condition(request, **_):
 
 
 async def test_s3_that_replaces_objects_is_refused(s3_url, credentials):
-    """A store that passes over If-None-Match gets no segment, and the refusal names the cause; what it holds can be read."""
+    """A store that ignores If-None-Match gets no segment, and the error names the cause.
+
+    Its objects can still be read.
+    """
     client = make_client(endpoint_url=s3_url, region="us-east-1", credentials_file=credentials)
     client.create_bucket(Bucket="replaces")
     assert await S3Store(client, bucket="replaces").put_if_absent("g/0/1.wal", b"first")
@@ -150,8 +152,8 @@ async def test_s3_that_replaces_objects_is_refused(s3_url, credentials):
     assert await store.list("") == ("g/0/1.wal",)
 
 
-async def test_s3_that_was_away_is_tried_again(s3_url, credentials):
-    """Only an answer to the header itself decides for good whether a store can be used."""
+async def test_s3_is_tried_again_after_an_outage(s3_url, credentials):
+    """Only a response to the header itself decides permanently whether a store can be used."""
     client = make_client(endpoint_url=s3_url, region="us-east-1", credentials_file=credentials)
     store = S3Store(client, bucket="comes-later")
     with Stubber(client) as stub:
@@ -165,8 +167,8 @@ async def test_s3_that_was_away_is_tried_again(s3_url, credentials):
 
 
 @pytest.mark.slow
-def test_the_configured_archive(tmp_path):
-    """By default the archive lies beside the data; off means none; an address names any other."""
+def test_the_archive_follows_its_setting(tmp_path):
+    """By default it lies beside the data. ``off`` disables it, and an address selects another."""
     config = ClusterConfig(data_dir=tmp_path / "cluster")
     assert default_directory(config.data_dir) == tmp_path / "archive"
     assert isinstance(open_configured(config), DirectoryStore)

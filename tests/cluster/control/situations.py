@@ -8,7 +8,7 @@ from cluster.replication.membership import Member, Members
 
 ZONES = ("az1", "az2", "az3")
 A, B, C = Member("az1-node-1", "az1"), Member("az2-node-1", "az2"), Member("az3-node-1", "az3")
-WELL = PeerHealth(0.1, lost=False, holds_items=True, lag=0)
+HEALTHY = PeerHealth(0.1, lost=False, holds_items=True, lag=0)
 SILENT = PeerHealth(4.0, lost=False, holds_items=True, lag=50)
 FLEET = {f"{zone}-node-{n}": FleetNode(zone, alive=True, groups=n) for zone in ZONES for n in (1, 2, 3)}
 

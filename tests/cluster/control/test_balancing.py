@@ -12,7 +12,7 @@ from cluster.contract.store import KeyAttribute, Partition, Table
 from cluster.control import balancing, healing
 from cluster.control.healing import Change, FleetNode, Forget, Move, Teach, Yield
 from cluster.replication.membership import Member, names
-from tests.cluster.control.situations import FLEET, SILENT, WELL, A, B, C, situation
+from tests.cluster.control.situations import FLEET, HEALTHY, SILENT, A, B, C, situation
 
 NODES = sorted(FLEET)
 ON_OTHERS = st.tuples(
@@ -71,12 +71,12 @@ def test_a_move_that_is_under_way_is_not_replaced() -> None:
     assert sorted(move.source[:3] for move in moves) == ["az1", "az2", "az3"]
 
 
-def test_nothing_moves_while_anything_is_to_be_healed() -> None:
-    """A dead or a slow node with replicas, a log replica, a missing one: first things first."""
+def test_nothing_moves_while_a_group_needs_healing() -> None:
+    """That includes dead or slow nodes with replicas, log replicas and missing replicas."""
     crowded = [("az1-node-1", "az2-node-1", "az3-node-1")] * 3
     assert balancing.next_moves([table(crowded)], FLEET)
-    for ill in (FleetNode("az3", alive=False), FleetNode("az3", alive=True, slow=True)):
-        assert balancing.next_moves([table(crowded)], FLEET | {"az3-node-1": ill}) == []
+    for unhealthy in (FleetNode("az3", alive=False), FleetNode("az3", alive=True, slow=True)):
+        assert balancing.next_moves([table(crowded)], FLEET | {"az3-node-1": unhealthy}) == []
     healing_one = table(crowded)
     partition = replace_partition(healing_one.partitions[0], log_replicas=("az3-node-2",))
     lacking = replace_partition(healing_one.partitions[0], replicas=("az1-node-1", "az2-node-1"))
@@ -91,12 +91,12 @@ def test_a_replica_that_does_not_lead_moves_first() -> None:
 
 
 def test_a_follower_moves_in_three_steps() -> None:
-    """Its successor is taught, joins, and then the predecessor leaves."""
+    """Its successor catches up and joins, and then the old replica leaves."""
     move = Move("g", C.node, "az3-node-2")
     new = Member(move.target, "az3")
-    peers = {B.node: WELL, C.node: WELL}
+    peers = {B.node: HEALTHY, C.node: HEALTHY}
     assert healing.decide(replace(situation((A, B, C), peers), move=move)) == Teach(new, "a node with less to carry")
-    peers |= {new.node: WELL}
+    peers |= {new.node: HEALTHY}
     action = healing.decide(replace(situation((A, B, C), peers, learners={new.node: new}), move=move))
     assert isinstance(action, Change)
     assert set(names(action.members)) == {A.node, B.node, C.node, new.node}
@@ -108,17 +108,17 @@ def test_a_follower_moves_in_three_steps() -> None:
 def test_a_leader_hands_over_to_its_successor_before_it_leaves() -> None:
     """No leader removes itself."""
     new = Member("az1-node-2", "az1")
-    peers = {B.node: WELL, C.node: WELL, new.node: WELL}
+    peers = {B.node: HEALTHY, C.node: HEALTHY, new.node: HEALTHY}
     s = replace(situation((A, new, B, C), peers), move=Move("g", A.node, new.node))
     assert healing.decide(s) == Yield(new.node, "the leader's replica has moved")
 
 
-def test_a_move_that_nobody_remembers_is_finished() -> None:
-    """Of two in one zone the one with more to carry leaves, though autoadmin says nothing (any more)."""
+def test_a_forgotten_move_is_finished() -> None:
+    """Of two replicas in one zone, the more loaded one leaves without an instruction from autoadmin."""
     new = Member("az3-node-2", "az3")
     s = situation(
         (A, B, C, new),
-        {B.node: WELL, C.node: WELL, new.node: WELL},
+        {B.node: HEALTHY, C.node: HEALTHY, new.node: HEALTHY},
         fleet={C.node: FleetNode("az3", alive=True, groups=9)},
     )
     assert healing.decide(s) == Change((A, B, new), "its zone has two storage replicas")
@@ -127,11 +127,13 @@ def test_a_move_that_nobody_remembers_is_finished() -> None:
 def test_healing_comes_before_moving() -> None:
     """When a member falls silent, a newcomer in another zone is given up, and one that can take its place goes on."""
     new = Member("az1-node-2", "az1")
-    s = situation((A, B, C), {B.node: WELL, C.node: SILENT, new.node: WELL}, learners={new.node: new})
+    s = situation((A, B, C), {B.node: HEALTHY, C.node: SILENT, new.node: HEALTHY}, learners={new.node: new})
     assert healing.decide(replace(s, move=Move("g", A.node, new.node))) == Forget(new.node, "not needed any more")
-    heir = Member("az3-node-2", "az3")
-    s = situation((A, B, C), {B.node: WELL, C.node: SILENT, heir.node: WELL}, learners={heir.node: heir})
-    assert isinstance(healing.decide(replace(s, move=Move("g", C.node, heir.node))), Change)
+    successor = Member("az3-node-2", "az3")
+    s = situation(
+        (A, B, C), {B.node: HEALTHY, C.node: SILENT, successor.node: HEALTHY}, learners={successor.node: successor}
+    )
+    assert isinstance(healing.decide(replace(s, move=Move("g", C.node, successor.node))), Change)
 
 
 def replace_partition(partition: Partition, **changes: object) -> Partition:

@@ -35,15 +35,14 @@ def slow(fleet: Fleet, at: float) -> list[str]:
     return [name for name, node in fleet.nodes(at).items() if node.slow]
 
 
-def test_a_node_that_reports_no_more_is_not_alive() -> None:
-    """Silence for a few seconds is enough."""
+def test_a_node_that_stops_reporting_is_dead_after_a_few_seconds() -> None:
     fleet = fleet_after(2, {})
     assert all(node.alive for node in fleet.nodes(2 + SILENT_SECONDS).values())
     assert not any(node.alive for node in fleet.nodes(2.1 + SILENT_SECONDS).values())
 
 
-def test_a_node_whose_fsyncs_are_slow_for_long_is_called_slow_and_well_again_later() -> None:
-    """Not by one slow second; and not well by one fast one."""
+def test_a_node_is_marked_slow_after_lasting_slow_fsyncs_and_recovers_later() -> None:
+    """One slow or fast second changes nothing."""
     fleet = fleet_after(int(SLOW_AFTER_SECONDS) - 1, {"az2-node-1": 0.5})
     assert slow(fleet, 4.0) == []
     report(fleet, 5, 7, {"az2-node-1": 0.5})
@@ -59,8 +58,8 @@ def test_a_machine_that_is_slow_as_a_whole_blames_nobody() -> None:
     assert slow(fleet_after(20, {}, usual=0.6), 20.0) == []
 
 
-def test_new_partitions_go_to_three_zones_and_leaders_go_round() -> None:
-    """Nine partitions on nine well nodes: three replicas each, in three zones, and three leaders a zone."""
+def test_new_partitions_go_to_three_zones_and_leaders_rotate() -> None:
+    """Nine partitions on nine healthy nodes give each zone three leaders."""
     fleet = {name: FleetNode(name[:3], alive=True) for name in NODES}
     partitions = place(9, ZONES, fleet)
     assert partitions is not None
@@ -72,7 +71,7 @@ def test_new_partitions_go_to_three_zones_and_leaders_go_round() -> None:
 
 @pytest.mark.slow
 @given(st.lists(st.integers(1, 12), min_size=1, max_size=8))
-def test_table_after_table_every_node_holds_and_leads_its_part(counts: list[int]) -> None:
+def test_replicas_and_leaders_stay_balanced_as_tables_are_added(counts: list[int]) -> None:
     """However many partitions each table has: within a zone replicas differ by one at most, and the region's nodes lead about as many."""
     fleet = {name: FleetNode(name[:3], alive=True) for name in NODES}
     tables: list[Table] = []

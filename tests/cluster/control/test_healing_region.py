@@ -137,8 +137,8 @@ async def test_routes_follow_the_members(region: Region) -> None:
     assert await region.get("k") == "v"
 
 
-async def test_a_node_with_a_new_disk_does_not_vote_and_is_built_anew(region: Region, tmp_path: Path) -> None:
-    """A node whose disk was swapped is replaced like a dead one, comes back by being taught, and loses nobody's write."""
+async def test_a_node_with_a_new_disk_does_not_vote_and_is_rebuilt(region: Region, tmp_path: Path) -> None:
+    """It is replaced like a dead node, rejoins as a learner, and no write is lost."""
     for n in range(20):
         await region.insist(f"k{n}", f"v{n}")
     groups = await canary_groups(region)
@@ -174,7 +174,10 @@ async def test_a_planned_stop_costs_no_lease(make_region: MakeRegion) -> None:
 async def test_a_replica_of_the_catalogue_that_was_removed_while_away_is_dropped(
     make_region: MakeRegion, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It hears no leader for ever: its zone is ready all the same, and it goes when autoadmin says who the members are now."""
+    """It never hears from a leader.
+
+    Its zone is still ready, and it is dropped when autoadmin lists the current members.
+    """
     region = make_region()
     await region.start()
     monkeypatch.setattr(hosting, "FORGOTTEN_SECONDS", 0.5)
@@ -195,10 +198,10 @@ async def test_a_replica_of_the_catalogue_that_was_removed_while_away_is_dropped
     assert catalogue.GROUP not in node.groups
 
 
-async def test_a_replica_that_knows_of_its_removal_goes_though_no_leader_tells_it(
+async def test_a_replica_that_knows_of_its_removal_is_dropped_without_word_from_a_leader(
     region: Region, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The leader that removed it may be none any more when it would say so; the routes say it, also when they do not change again."""
+    """The leader that removed it may have lost office since, so the routes must suffice."""
     monkeypatch.setattr(hosting, "FORGOTTEN_SECONDS", 0.3)
     table = await region.table()
     partition = table.partitions[0]

@@ -69,7 +69,7 @@ async def test_every_endpoint_has_every_router(tmp_path, tcp):
         assert firsts == set(expected)
 
 
-async def test_a_resolver_library_gets_along(tmp_path):
+async def test_dnspython_resolves_against_the_server(tmp_path):
     """Dnspython's resolver finds addresses, an empty answer, no such name, and a service on loopbacks with one address."""
     async with region(tmp_path, single=True) as (config, topology):
         resolver = dns.asyncresolver.Resolver(configure=False)
@@ -85,7 +85,7 @@ async def test_a_resolver_library_gets_along(tmp_path):
             assert [r.address for r in await resolver.resolve(service.target, "A")] == ["127.0.0.1"]
 
 
-async def test_other_names(tmp_path):
+async def test_other_names_get_the_right_response_codes(tmp_path):
     """Outside the domain: REFUSED; between the names: empty; unknown: NXDOMAIN; the type does not matter."""
     async with region(tmp_path) as (config, _):
         rcodes = {
@@ -110,7 +110,7 @@ async def test_other_names(tmp_path):
         assert (await ask(config, "fivenines.test", "SOA")).answer
 
 
-async def test_faults_come_and_go(tmp_path):
+async def test_dns_faults_are_installed_and_removed(tmp_path):
     """Empty, servfail and wrong answers, for one endpoint or any, until removed; the token is needed."""
     async with region(tmp_path) as (config, topology), aiohttp.ClientSession() as session:
         url = f"http://{topology.dns_admin}"
@@ -155,8 +155,7 @@ async def test_faults_come_and_go(tmp_path):
         ([], 400),
     ],
 )
-async def test_wrong_orders_are_refused(tmp_path, body, status):
-    """What is no DNS fault is refused in words."""
+async def test_invalid_faults_are_rejected_with_a_message(tmp_path, body, status):
     async with region(tmp_path) as (_, topology), aiohttp.ClientSession() as session:
         headers = {"Authorization": "Bearer let me in"}
         async with session.post(f"http://{topology.dns_admin}/faults", json=body, headers=headers) as response:
@@ -165,7 +164,7 @@ async def test_wrong_orders_are_refused(tmp_path, body, status):
 
 
 async def test_routers_are_taken_out_of_the_answers_but_never_more_than_half_of_them(tmp_path):
-    """Whoever takes them out says the whole set; unknown ones, too many, and nobody without the token are refused."""
+    """Each request gives the whole set. Unknown routers, too many, and a missing token are rejected."""
     async with region(tmp_path) as (config, topology), aiohttp.ClientSession() as session:
         url, token = f"http://{topology.dns_admin}/withdrawn", {"Authorization": "Bearer let me in"}
         names = [router.name for router in topology.routers]

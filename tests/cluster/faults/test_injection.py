@@ -44,8 +44,8 @@ def zone_of(node):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "power_off", "pause"])
-async def test_leader_node_falls(make_region, kind):
-    """A leader that crashes or freezes is replaced; it comes back with all that was acknowledged."""
+async def test_a_leader_that_crashes_or_freezes_is_replaced(make_region, kind):
+    """It comes back with every acknowledged write."""
     region = make_region(timing=QUICK)
     await region.start()
     await region.insist("a", "1", zone="az1")
@@ -63,8 +63,8 @@ async def test_leader_node_falls(make_region, kind):
             await asyncio.sleep(0.05)
 
 
-async def test_restart_of_a_node(region):
-    """A restarted node has another process life and the same items."""
+async def test_a_restarted_node_keeps_its_items(region):
+    """It has a new process identity."""
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     before = region.zones[zone_of(leader)].components.node(leader)
@@ -76,8 +76,8 @@ async def test_restart_of_a_node(region):
 
 
 @pytest.mark.slow
-async def test_partitioned_zone(make_region):
-    """A zone cut off from the others serves no writes; the others do, and it joins them afterwards."""
+async def test_a_partitioned_zone_serves_no_writes_and_rejoins(make_region):
+    """The other zones keep serving."""
     region = make_region(timing=QUICK)
     await region.start()
     await everywhere(region, "f", **{"kind": "partition", "from": {"zone": "az1"}, "to": {"zone": "az2"}})
@@ -92,8 +92,7 @@ async def test_partitioned_zone(make_region):
     await region.insist("a", "again", zone="az1")
 
 
-async def test_delay(region):
-    """A delayed path makes requests over it slower by as much."""
+async def test_a_delay_slows_requests_by_its_length(region):
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     far = next(zone for zone in region.config.zones if zone != zone_of(leader))
@@ -108,8 +107,7 @@ async def test_delay(region):
     assert waited() < 0.1
 
 
-async def test_drop(make_region):
-    """A path that loses everything lets requests time out."""
+async def test_a_path_that_drops_everything_times_requests_out(make_region):
     region = make_region(timing=STEADY.model_copy(update={"request_timeout_seconds": 1.5}))
     await region.start()
     await region.put("a", "1")
@@ -125,8 +123,8 @@ async def test_drop(make_region):
     assert await region.get("a", zone=zone_of(leader)) == "1"
 
 
-async def test_disk_full(region):
-    """A leader whose disk is full soon leaves its office to another; until then a write is refused by name, and reads go on."""
+async def test_a_leader_with_a_full_disk_hands_over(region):
+    """Until then, writes are rejected with that reason and reads continue."""
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     await everywhere(region, "f", kind="disk_full", node=leader)
@@ -144,8 +142,7 @@ async def test_disk_full(region):
     await region.insist("a", "again", zone="az1")
 
 
-async def test_slow_disk(region):
-    """A slow disk makes fsyncs longer by its factor, and is fast again afterwards."""
+async def test_a_slow_disk_lengthens_fsyncs_until_it_is_cleared(region):
     fields = {"kind": "slow_disk", "node": "az1-node-1", "factor": 1000}
     await everywhere(region, "f", **fields)
     for zone in region.zones.values():
@@ -156,8 +153,8 @@ async def test_slow_disk(region):
     assert region.zones["az1"].faults.fsync_factor("az1-node-1") == 1.0
 
 
-async def test_corrupt(region):
-    """Damaged items are never served: the leader mends them before it answers, strong or not, and nothing is left to heal."""
+async def test_corrupt_items_are_repaired_and_never_served(region):
+    """The leader repairs them before it responds, to strong and eventual reads."""
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     await asyncio.sleep(0.3)
@@ -170,8 +167,7 @@ async def test_corrupt(region):
     assert await region.get("a") == "1"
 
 
-async def test_error_of_a_node(region):
-    """A node told to fail writes fails them, and serves reads."""
+async def test_a_node_with_injected_write_errors_still_serves_reads(region):
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     await everywhere(region, "f", kind="error", node=leader, operation="write")
@@ -183,8 +179,8 @@ async def test_error_of_a_node(region):
     await region.put("a", "2")
 
 
-async def test_replicas_of_one_partition_are_down(region):
-    """Two of three replicas that hear nothing: that partition takes no writes, all others do; it is well when they hear again."""
+async def test_a_partition_without_a_majority_takes_no_writes_until_it_returns(region):
+    """All other partitions are unaffected."""
     await region.put("a", "1")
     table = await region.table()
     partition = catalogue.locate(table, key("a").partition_key)
@@ -208,21 +204,21 @@ async def test_a_router_crashes_alone(region):
     assert region.zones["az1"].components.up("az1-router-1")
 
 
-def test_a_bad_deployment_shows_its_version_and_fails_as_told():
+def test_a_bad_deployment_shows_its_version_and_fails_as_configured():
     """Only the routers that have it, only the operations it breaks; without it a router says its own version."""
     faults = FaultSet({"az1-router-1": "az1", "az1-router-2": "az1"})
     faults.add(
         "f", Fault.model_validate({"kind": "version", "router": "az1-router-1", "version": "2", "operation": "write"})
     )
     assert (faults.version_of("az1-router-1"), faults.version_of("az1-router-2")) == ("2", None)
-    asked = [faults.error_for(f"az1-router-{n}", "fips", side, None) for n in (1, 2) for side in ("read", "write")]
-    assert asked == [None, 500, None, None]
+    errors = [faults.error_for(f"az1-router-{n}", "fips", side, None) for n in (1, 2) for side in ("read", "write")]
+    assert errors == [None, 500, None, None]
     faults.remove("f")
     assert faults.version_of("az1-router-1") is None
 
 
-async def test_what_a_zone_process_cannot_do_is_said(region):
-    """Kinds that are applied by others are refused with a sentence and leave nothing behind."""
+async def test_a_fault_that_a_zone_process_cannot_apply_is_rejected(region):
+    """It gets a message and leaves nothing behind."""
     actions = region.zones["az1"].actions
     for fields, status, words in (
         ({"kind": "load", "table": "orders", "key": "a", "rate": 1}, 422, "supervisor"),
@@ -255,7 +251,7 @@ async def test_a_node_whose_disk_is_full_when_it_starts_is_opened_as_soon_as_the
 
 
 async def test_a_node_that_waits_for_its_disk_can_be_stopped(region):
-    """Whoever stops a node that could not open stops the trying, too."""
+    """Stopping a node that could not open also stops its retries."""
     node = next(iter(region.zones["az1"].components.node_names))
     components = region.zones["az1"].components
     await everywhere(region, "full", kind="disk_full", node=node)

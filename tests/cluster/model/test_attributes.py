@@ -51,8 +51,7 @@ def test_the_normal_form_is_the_same_number(text):
     ("text", "normal"),
     [("1.0", "1"), ("-0", "0"), ("00012", "12"), ("1e2", "100"), ("+.5", "0.5"), ("5.", "5"), ("1E-130", "0." + "0" * 129 + "1"), ("0e999", "0")],
 )  # fmt: skip
-def test_normal_forms(text, normal):
-    """One way to write each number."""
+def test_each_number_has_one_normal_form(text, normal):
     assert numbers.normal(text) == normal
 
 
@@ -74,8 +73,8 @@ def test_normal_forms(text, normal):
         ("9" * 100_000, "cannot be converted"),
     ],
 )
-def test_what_is_no_number(text, complaint):
-    """DynamoDB's limits, and nothing that only Python takes for a number."""
+def test_invalid_numbers_are_rejected(text, complaint):
+    """DynamoDB's limits apply, and so do its rules where Python is more lenient."""
     with pytest.raises(Invalid, match=complaint):
         numbers.normal(text)
 
@@ -129,7 +128,7 @@ def table(hash_type="S", range_type=None):
     )
 
 
-def test_keys_are_bytes():
+def test_keys_are_encoded_as_bytes():
     """S is its UTF-8, B its bytes, N its sortable form."""
     assert key_of(table(), check_item({"pk": {"S": "é"}})) == ItemKey("é".encode())
     assert key_of(table("B", "N"), check_item({"pk": {"B": "AAE="}, "sk": {"N": "1"}})) == ItemKey(
@@ -150,7 +149,7 @@ def test_keys_are_bytes():
         {"pk": {"S": "a"}, "sk": {"S": "b"}, "x": {"S": "c"}},
     ],
 )
-def test_a_key_is_exactly_the_key(key):
+def test_a_key_has_exactly_the_key_attributes(key):
     """Neither less nor more, and of the right types."""
     with pytest.raises(Invalid, match="does not match the schema"):
         key_of(table("S", "S"), check_item(key))
@@ -168,12 +167,11 @@ def test_keys_have_limits():
     ("value", "size"),
     [({"S": "abc"}, 3), ({"S": "é"}, 2), ({"N": "123"}, 3), ({"BOOL": True}, 1), ({"NULL": True}, 1), ({"B": "AAE="}, 2), ({"L": [{"S": "a"}]}, 5), ({"M": {"k": {"S": "a"}}}, 6), ({"SS": ["a", "bc"]}, 3)],
 )  # fmt: skip
-def test_sizes(value, size):
-    """Bytes as the developer guide counts them."""
+def test_item_sizes_follow_the_developer_guide(value, size):
     assert capacity.value_bytes(value) == size
 
 
-def test_units():
+def test_capacity_units_follow_item_sizes():
     """Reads by 4 KB, halved when eventual; writes by 1 KB of the larger item."""
     assert capacity.read_units(0, strong=True) == 1.0
     assert capacity.read_units(4097, strong=True) == 2.0

@@ -13,7 +13,7 @@ MEMBERS = (Member("az1-node-1", "az1"), Member("az3-node-1", "az3"), Member("az2
 
 
 def decision(*, lost):
-    """What the leader on az1-node-1 does when az2-node-1, which stands in as a log replica, is well or has lost its past."""
+    """Return the decision of the leader, az1-node-1, when the log replica az2-node-1 is healthy or has lost its data."""
     fleet = {name: FleetNode(name[:3], alive=True) for name in NODES}
     peers = {
         "az3-node-1": PeerHealth(silent_seconds=0.1, lost=False, holds_items=True, lag=0),
@@ -39,13 +39,13 @@ def decision(*, lost):
     )
 
 
-def test_the_catalogues_items_stay_at_home():
-    """While its three logs are well, the missing storage replica is made where everybody looks for the catalogue."""
+def test_the_catalogues_storage_replica_is_rebuilt_on_its_well_known_node():
+    """This applies while its three logs are healthy."""
     assert decision(lost=False) == Teach(Member("az2-node-1", "az2"), "no other node can hold the items")
 
 
-def test_a_log_of_the_catalogue_may_be_anywhere():
-    """When one of its logs is lost, another node takes its place first, be it nobody's home."""
+def test_a_log_replica_of_the_catalogue_may_be_on_any_node():
+    """A lost log is replaced first, even on a node where nobody looks for the catalogue."""
     action = decision(lost=True)
     assert isinstance(action, Teach)
     assert action.member.log_only

@@ -5,7 +5,7 @@ import asyncio
 from cluster.replica.key_locks import KeyLocks
 
 
-async def test_a_sole_holder_waits_for_all_sharers_and_is_not_overtaken():
+async def test_an_exclusive_holder_waits_for_all_sharers_and_is_not_overtaken():
     """A conditional write sees the result of every put before it, and a stream of puts cannot starve it."""
     locks = KeyLocks()
     assert [locks.share_now("k"), locks.share_now("k"), locks.hold_now("k")] == [True, True, False]

@@ -1,4 +1,4 @@
-"""Healing in virtual time: what a leader's node does about its group's members, carried out in a :class:`World`."""
+"""Healing in virtual time: a leader's changes to its group's members, carried out in a :class:`World`."""
 
 from collections.abc import Callable
 
@@ -30,10 +30,10 @@ def describe(action: healing.Action) -> str:
 class Healer:
     """Looks at the group now and then, as each leader's node would."""
 
-    def __init__(self, world: World, patience: Patience, every: float = 0.1) -> None:
-        self.world, self.patience, self.every = world, patience, every
+    def __init__(self, world: World, timeouts: Patience, every: float = 0.1) -> None:
+        self.world, self.timeouts, self.every = world, timeouts, every
         self.learning: dict[str, Member] = {}
-        self.tell: Callable[[str], None] = lambda _: None
+        self.log: Callable[[str], None] = lambda _: None
         self.lacking_since: float | None = None
         self._numbers = 0
         world.at(world.now + every, self._look)
@@ -67,11 +67,11 @@ class Healer:
             learning=self.learning,
             fleet=self.fleet(),
             lacking_seconds=world.now - (self.lacking_since or world.now),
-            patience=self.patience,
+            patience=self.timeouts,
         )
         action = healing.decide(situation)
         if action is not None:
-            self.tell(f"{name}: heals: {describe(action)}")
+            self.log(f"{name}: heals: {describe(action)}")
             self._carry_out(name, action)
 
     def _carry_out(self, leader: str, action: healing.Action) -> None:
@@ -81,10 +81,10 @@ class Healer:
         match action:
             case healing.Teach(member):
                 world.host(member, replica.members, replica.config_lsn)
-                taught = world.nodes[member.node].replica
-                if taught is not None:
+                learner = world.nodes[member.node].replica
+                if learner is not None:
                     self.learning[member.node] = member
-                    world.step(leader, m.Teach(member, taught.born))
+                    world.step(leader, m.Teach(member, learner.born))
             case healing.Forget(node):
                 world.step(leader, m.StopTeaching(node))
             case healing.Change(after):

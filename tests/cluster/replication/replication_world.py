@@ -99,7 +99,7 @@ class Node:
     applied: int = 0
     members: Members = ()
     config_lsn: int = 0
-    life: int = 0
+    incarnation: int = 0
     up: bool = False
     lost: list[Disk] = field(default_factory=list)
     """Disks that are gone: what a follower stored, and said so, counted when it was said."""
@@ -219,19 +219,19 @@ class World:
         for append in node.unwritten[:written]:
             node.disk.write(append)
         node.replica, node.unwritten, node.up = None, [], False
-        node.life += 1
+        node.incarnation += 1
 
     def pause(self, name: str, seconds: float) -> None:
         """Stop the process; what arrives meanwhile waits."""
         self.nodes[name].paused_until = self.now + seconds
 
-    def step(self, name: str, event: Input, life: int | None = None) -> None:
+    def step(self, name: str, event: Input, incarnation: int | None = None) -> None:
         """One input to one node, now (or when it is no longer paused)."""
         node = self.nodes[name]
-        if node.replica is None or (life is not None and life != node.life):
+        if node.replica is None or (incarnation is not None and incarnation != node.incarnation):
             return
         if node.paused_until > self.now:
-            self.at(node.paused_until, lambda life=node.life: self.step(name, event, life))
+            self.at(node.paused_until, lambda incarnation=node.incarnation: self.step(name, event, incarnation))
             return
         effects = node.replica.step(event, node.clock(self.now))
         self.trace(name, event, effects)
@@ -246,11 +246,11 @@ class World:
         when = max((local - node.offset) / node.rate, self.now) + 1e-6
         if node.wakeup <= self.now or when < node.wakeup - 1e-6:
             node.wakeup = when
-            self.at(when, lambda life=node.life: self._wake(node, when, life))
+            self.at(when, lambda incarnation=node.incarnation: self._wake(node, when, incarnation))
 
-    def _wake(self, node: Node, when: float, life: int) -> None:
+    def _wake(self, node: Node, when: float, incarnation: int) -> None:
         if node.wakeup == when:
-            self.step(node.name, Tick(), life)
+            self.step(node.name, Tick(), incarnation)
 
     # --- effects ---------------------------------------------------------------------------------------------------------
 
@@ -269,24 +269,26 @@ class World:
             case RoleChanged("leader", ballot):
                 self.elections += 1
                 assert ballot not in self.offices, f"two terms of office under {ballot}: {self.offices[ballot]}"
-                self.offices[ballot] = (node.name, node.life)
+                self.offices[ballot] = (node.name, node.incarnation)
             case NeedSnapshot(source, lsn, members) if members is not None:
-                self.at(self.now, lambda life=node.life: self._jump(node, lsn, members, life))
+                self.at(self.now, lambda incarnation=node.incarnation: self._jump(node, lsn, members, incarnation))
             case NeedSnapshot(source, lsn):
-                self.at(self.now + 0.05, lambda life=node.life: self._snapshot(node, source, lsn, life))
+                self.at(
+                    self.now + 0.05, lambda incarnation=node.incarnation: self._snapshot(node, source, lsn, incarnation)
+                )
             case _:
                 pass
 
     def _append(self, node: Node, effect: Append) -> None:
         node.unwritten.append(effect)
         node.disk_free_at = max(self.now, node.disk_free_at) + self.fsync()
-        life = node.life
+        incarnation = node.incarnation
 
         def written() -> None:
-            if node.life == life:
+            if node.incarnation == incarnation:
                 node.disk.write(effect)
                 node.unwritten.remove(effect)
-                self.step(node.name, Persisted(effect.token), life)
+                self.step(node.name, Persisted(effect.token), incarnation)
 
         self.at(node.disk_free_at, written)
 
@@ -309,25 +311,25 @@ class World:
             if entry.members is not None and entry.lsn > node.config_lsn:
                 node.members, node.config_lsn = entry.members, entry.lsn
 
-    def _jump(self, node: Node, lsn: int, members: Members, life: int) -> None:
+    def _jump(self, node: Node, lsn: int, members: Members, incarnation: int) -> None:
         """A log replica begins after ``lsn``."""
-        if node.life == life and node.replica is not None and node.applied < lsn:
+        if node.incarnation == incarnation and node.replica is not None and node.applied < lsn:
             node.applied = node.disk.applied = lsn
             node.members = node.disk.members = members
             node.config_lsn = node.disk.config_lsn = lsn
             node.disk.cut(lsn)
-            self.step(node.name, SnapshotInstalled(lsn, members), life)
+            self.step(node.name, SnapshotInstalled(lsn, members), incarnation)
 
-    def _snapshot(self, node: Node, source: str, lsn: int, life: int) -> None:
-        giver = self.nodes[source]
-        if node.life != life or node.replica is None or giver.replica is None or giver.applied < lsn:
+    def _snapshot(self, node: Node, source: str, lsn: int, incarnation: int) -> None:
+        donor = self.nodes[source]
+        if node.incarnation != incarnation or node.replica is None or donor.replica is None or donor.applied < lsn:
             return
         self.snapshots += 1
-        if giver.applied > node.applied:
-            node.applied, node.members, node.config_lsn = giver.applied, giver.members, giver.config_lsn
+        if donor.applied > node.applied:
+            node.applied, node.members, node.config_lsn = donor.applied, donor.members, donor.config_lsn
         self._settle(node)
         node.disk.cut(node.applied)
-        self.step(node.name, SnapshotInstalled(node.applied, node.members), life)
+        self.step(node.name, SnapshotInstalled(node.applied, node.members), incarnation)
 
     @staticmethod
     def _settle(node: Node) -> None:

@@ -69,8 +69,11 @@ def test_the_log_is_a_list_with_an_offset(length: int, cut: int, start: int, end
     assert log.get(start) == next((entry for entry in kept if entry.lsn == start), None)
 
 
-def test_a_truncated_log_does_not_say_what_it_begins_behind() -> None:
-    """A snapshot may have replaced an entry that was never chosen: whoever has the same one must not take it for the chosen one."""
+def test_a_truncated_log_does_not_claim_the_ballot_before_its_start() -> None:
+    """A snapshot may have replaced an entry that was never chosen.
+
+    A replica with that entry must not take it as chosen.
+    """
     log = Log([Entry(1, Ballot(1, "a"), b"x"), Entry(2, Ballot(1, "a"), b"y")], below=Ballot(1, "a"))
     log.truncate(1)
     assert (log.first, log.below) == (2, NO_BALLOT)

@@ -36,7 +36,7 @@ def test_writes_return_within_the_lease_and_a_second(crash_at: float) -> None:
     assert world.now - crash_at <= world.timing.lease_seconds + 1.0
 
 
-def test_a_planned_hand_over_takes_milliseconds() -> None:
+def test_a_planned_handover_takes_milliseconds() -> None:
     """The successor serves without waiting for a lease."""
     world = _group()
     world.step("az1", m.HandOver("az3"))
@@ -45,7 +45,7 @@ def test_a_planned_hand_over_takes_milliseconds() -> None:
 
 
 def test_the_preferred_leader_returns() -> None:
-    """After its zone was away and came back, leadership is its own again within some 15 s, and no write is refused for a lease."""
+    """Within about 15 s of its zone's return it leads again, and no write is rejected meanwhile."""
     world = _group()
     world.crash("az1")
     world.run(6.0)
@@ -69,7 +69,7 @@ def test_proposals_gather_while_appends_are_in_flight() -> None:
     assert len(appends) <= 10
 
 
-def test_a_follower_answers_only_what_is_on_its_disk() -> None:
+def test_a_follower_acknowledges_only_what_is_on_its_disk() -> None:
     """No AcceptReply claims an LSN as stored before the Append with it is persisted."""
     ballot = m.Ballot(1, "az1")
     replica = Replica("g", "az2", GROUP, Timing(), m.Recovered(m.NO_BALLOT, 0, ()), 0.0)
@@ -111,33 +111,33 @@ def test_a_heartbeat_is_cheap() -> None:
     assert best < 100e-6
 
 
-def test_a_candidate_asks_only_when_its_own_promise_is_on_disk() -> None:
-    """Else it could raise the same ballot again after a crash, and take a promise made to its former self for one to this one."""
+def test_a_candidate_campaigns_only_when_its_own_promise_is_on_disk() -> None:
+    """Otherwise it could reuse a ballot after a crash, and count promises made before the crash."""
     replica = Replica("g", "az2", GROUP, Timing(), m.Recovered(m.NO_BALLOT, 0, (m.Entry(1, m.NO_BALLOT, b"x"),)), 0.0)
     at, sent = 0.0, []
     while not any(isinstance(effect, m.Append) for effect in sent):
         at += 0.1
         sent = replica.step(m.Tick(), at)
         if any(isinstance(effect, m.Send) and isinstance(effect.message, m.PeerQuery) for effect in sent):
-            asked_at = next(
+            requested_at = next(
                 e.message.asked_at for e in sent if isinstance(e, m.Send) and isinstance(e.message, m.PeerQuery)
             )
             for peer in ("az1", "az3"):
-                sent += replica.step(m.Receive(peer, m.PeerAnswer(asked_at, healthy=False)), at)
+                sent += replica.step(m.Receive(peer, m.PeerAnswer(requested_at, healthy=False)), at)
     assert not any(isinstance(effect, m.Send) and isinstance(effect.message, m.Prepare) for effect in sent)
     token = next(effect.token for effect in sent if isinstance(effect, m.Append))
-    asked = [
+    requests = [
         e.to for e in replica.step(m.Persisted(token), at) if isinstance(e, m.Send) and isinstance(e.message, m.Prepare)
     ]
-    assert asked == ["az1", "az3"]
+    assert requests == ["az1", "az3"]
 
 
-def test_a_node_that_is_taught_anew_does_not_vote_by_what_it_was_before() -> None:
-    """Removed, emptied and taught again, it answers no candidate that knows only the members from before its removal."""
+def test_a_rebuilt_node_does_not_vote_under_its_old_membership() -> None:
+    """After removal and rebuilding, it ignores candidates that know only the earlier members."""
     a, b, c = GROUP
     ballot = m.Ballot(3, "az1")
-    taught = m.Recovered(m.NO_BALLOT, 0, (), members=(a, b), config_lsn=7, born=7)
-    replica = Replica("g", "az3", (a, b), Timing(), taught, 0.0)
+    recovered = m.Recovered(m.NO_BALLOT, 0, (), members=(a, b), config_lsn=7, born=7)
+    replica = Replica("g", "az3", (a, b), Timing(), recovered, 0.0)
     old = (m.Entry(1, ballot, b"", (a, b, c)), m.Entry(2, ballot, b"x"))
     effects = replica.step(m.Receive("az1", m.Accept(ballot, 1, old, 2, 0)), 0.1)
     for append in [effect for effect in effects if isinstance(effect, m.Append)]:
@@ -149,8 +149,7 @@ def test_a_node_that_is_taught_anew_does_not_vote_by_what_it_was_before() -> Non
     assert any(isinstance(effect, m.Append) for effect in replica.step(m.Receive("az2", newer), 9.1))
 
 
-def test_members_who_have_granted_no_lease_are_not_chosen() -> None:
-    """A newcomer is asked to grant the lease when it is first taught; before a quorum with it has, it is not made a member."""
+def test_a_new_member_joins_only_after_a_quorum_with_it_has_granted_the_lease() -> None:
     world = _group()
     world.crash("az3")
     world.run(world.now + 2.7)
@@ -173,8 +172,8 @@ def test_members_who_have_granted_no_lease_are_not_chosen() -> None:
 @pytest.mark.parametrize(
     ("below", "snapshot"), [(m.Ballot(3, "az1"), False), (m.Ballot(2, "az1"), True), (m.NO_BALLOT, True)]
 )
-def test_a_log_that_has_what_the_leader_lacks_is_kept(below: m.Ballot, *, snapshot: bool) -> None:
-    """Who has the entry that a leader applied and its own disk never had needs no snapshot, which would cost the last copy of it."""
+def test_a_log_with_an_entry_that_the_leader_lacks_is_kept(below: m.Ballot, *, snapshot: bool) -> None:
+    """The leader applied that entry but never stored it, so a snapshot would destroy its last copy."""
     old, new = m.Ballot(3, "az1"), m.Ballot(4, "az1")
     entries = (m.Entry(1, old, b"a"), m.Entry(2, old, b"b"))
     replica = Replica("g", "az2", GROUP, Timing(), m.Recovered(old, 1, entries, applied=1), 0.0)

@@ -84,8 +84,8 @@ class Script:
         self.lines: list[str] = []
 
     def _trace(self, name: str, _event: m.Input, effects: list[m.Effect]) -> None:
-        said = [text for text in map(say, effects) if text is not None]
-        self.lines += [f"{self.world.now:.3f} {name}: {text}" for text in said]
+        described = [text for text in map(say, effects) if text is not None]
+        self.lines += [f"{self.world.now:.3f} {name}: {text}" for text in described]
 
     def run(self, command: str) -> None:
         """Carry out one command."""
@@ -102,7 +102,7 @@ class Script:
                 self.lines.append(f"{world.now:.3f} {name}: strong read {'served' if world.read(name) else 'refused'}")
             case ["heal"]:
                 self.healer = Healer(self.world, Patience(dead_after_seconds=2.0, rebuild_after_seconds=3.0))
-                self.healer.tell = lambda text: self.lines.append(f"{self.world.now:.3f} {text}")
+                self.healer.log = lambda text: self.lines.append(f"{self.world.now:.3f} {text}")
             case ["wipe", name]:
                 self.world.wipe(name)
             case ["cut", source, target]:
@@ -149,13 +149,12 @@ def replay(text: str) -> str:
         if line and not line.startswith("#"):
             script.lines = []
             script.run(line)
-            out += [f"    {said}" for said in script.lines]
+            out += [f"    {described}" for described in script.lines]
     return "\n".join(out) + "\n"
 
 
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
-def test_script(path: Path) -> None:
-    """The trace of a script is the recorded one."""
+def test_a_script_gives_its_recorded_trace(path: Path) -> None:
     text = path.read_text()
     now = replay(text)
     if os.environ.get("REPLICATION_REWRITE"):

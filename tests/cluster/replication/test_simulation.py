@@ -32,7 +32,7 @@ def small_limits(patch: pytest.MonkeyPatch) -> None:
 
 
 class Swarm(World):
-    """A world whose troubles are drawn from its seed: safety first, then a calm in which everything must come back."""
+    """A world with faults drawn from its seed, followed by a quiet phase in which everything must recover."""
 
     def __init__(self, seed: int) -> None:
         members = ("az1", "az2", "az3") if seed % 5 else ("az1", "az2", "az3", "az4", "az5")
@@ -85,7 +85,7 @@ class Swarm(World):
             return
         draw = self.random
         name = draw.choice(list(self.nodes))
-        trouble = [self._crash, self._crash, self._cut, self._mend, self._pause, self._checkpoint, self._hand_over]
+        trouble = [self._crash, self._crash, self._cut, self._repair, self._pause, self._checkpoint, self._hand_over]
         draw.choice([*trouble, self._wipe] if self.healer else trouble)(name)
         self.at(self.now + draw.expovariate(1 / self.trouble), self._nemesis)
 
@@ -107,7 +107,7 @@ class Swarm(World):
                 if self.random.random() < 0.6:
                     self.cut.add((other, name))
 
-    def _mend(self, name: str) -> None:
+    def _repair(self, name: str) -> None:
         self.cut = {path for path in self.cut if name not in path}
 
     def _pause(self, name: str) -> None:
@@ -178,7 +178,7 @@ def _live(seed: int) -> Swarm:
 
 
 @pytest.mark.proof(part="store")
-def test_no_history_breaks_a_promise() -> None:
+def test_no_history_breaks_an_invariant() -> None:
     """Whatever is lost, late, doubled, cut or crashed: acknowledged writes stay, leases exclude, logs agree, reads are linearizable."""
     worlds = [_live(seed) for seed in SEEDS]
     assert sum(len(world.acked) for world in worlds) > 100 * len(worlds)
@@ -187,8 +187,7 @@ def test_no_history_breaks_a_promise() -> None:
     assert sum(world.reads for world in worlds) > 100 * len(worlds)
 
 
-def test_same_seed_same_history() -> None:
-    """One seed is one bug report: the history of a seed is the same every time."""
+def test_the_same_seed_gives_the_same_history() -> None:
     first, second = _live(7), _live(7)
     assert (first.acked, first.chosen, first.offices, first.order) == (
         second.acked,
@@ -199,6 +198,5 @@ def test_same_seed_same_history() -> None:
 
 
 @pytest.mark.skipif("REPLICATION_SEED" not in os.environ, reason="give REPLICATION_SEED to replay one history")
-def test_replay() -> None:
-    """The one seed asked for keeps every promise."""
+def test_the_replay_of_a_chosen_seed_keeps_every_invariant() -> None:
     _live(int(os.environ["REPLICATION_SEED"]))

@@ -19,45 +19,42 @@ def test_a_hint_is_followed_first():
 
 
 @given(st.lists(st.sampled_from([*NODES, None]), max_size=20))
-def test_a_round_ends(hints):
-    """Whatever the nodes say, each is asked at most once a round."""
+def test_each_node_is_tried_at_most_once_a_round(hints):
     search = Search(list(NODES), 1.0)
-    asked = []
+    tried = []
     for hint in [*hints, *[None] * 20]:
         node = search.next_node()
         if node is None:
             break
-        asked.append(node)
+        tried.append(node)
         search.not_leader(node, hint)
-    assert sorted(asked) == sorted(NODES)
+    assert sorted(tried) == sorted(NODES)
     assert search.hints <= MAX_HINTS
 
 
-def test_the_silent_leader_is_to_blame():
-    """Of those said to lead, the one that did not answer is named, though another is a candidate."""
+def test_a_silent_leader_is_blamed():
+    """It is named even if another node is a candidate."""
     search = Search(list(NODES), 1.0, [NODES[0]])
     search.not_leader(NODES[1], NODES[1])
     search.not_leader(NODES[2], NODES[1])
     assert search.to_blame() == NODES[0]
 
 
-def test_when_all_answer_the_one_last_believed_in_is_to_blame():
-    """With nobody silent, the latest belief is what there is."""
+def test_if_all_respond_the_last_presumed_leader_is_blamed():
     search = Search(list(NODES), 1.0, [NODES[0]])
     for node in NODES:
         search.not_leader(node, NODES[1])
     assert search.to_blame() == NODES[1]
 
 
-def test_giving_up_leaves_time_to_say_so():
-    """A new round begins only if its pause fits."""
+def test_a_new_round_begins_only_if_it_fits_the_deadline():
     search = Search(list(NODES), 1.0)
     assert search.new_round(0.5)
     assert not search.new_round(0.95)
 
 
-def test_suspects_are_asked_last():
-    """A node that has just failed is asked last, and first again a second later."""
+def test_a_node_that_has_just_failed_is_tried_last():
+    """A second later it is tried first again."""
     suspects = Suspects()
     suspects.add(NODES[0], 10.0)
     assert for_leader(PARTITION, NODES[0], suspects, 10.5) == [*NODES[1:], NODES[0]]

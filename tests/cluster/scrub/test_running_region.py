@@ -55,7 +55,7 @@ def flip(path, offset):
 
 
 async def damage_a_page(region, node, path):
-    """Flip a bit in a page of the file that SQLite's log does not hold anew; False when it holds them all just now."""
+    """Flip a bit in a page that SQLite's log has no newer copy of. Return False if there is no such page."""
     await region.put("k0", "v" * 1500)
     node.keeping.commit()
     assert await node.keeping.make_durable()
@@ -92,7 +92,7 @@ def strike(node, group, kind, pk):
 
 
 @pytest.mark.slow
-async def test_whatever_is_wrong_with_a_row_is_found_and_mended_within_one_scrub(region):
+async def test_any_damage_to_a_row_is_found_and_repaired_within_one_scrub(region):
     """A changed body, key, place or LSN, a row that is gone and one that nobody wrote, on the leader and on a follower."""
     for n in range(12):
         await region.put(f"k{n}", str(n))
@@ -131,8 +131,11 @@ async def stall_archive(region, *, stalled):
                 await zone.actions.remove(name)
 
 
-async def test_two_damaged_replicas_are_mended_by_a_witness_or_not_at_all(region, monkeypatch):
-    """One sound replica and a witness (a damaged row's checksum, the log, the archive) decide; alone it decides nothing, and stays."""
+async def test_two_damaged_replicas_are_repaired_only_with_corroboration(region, monkeypatch):
+    """One sound replica needs support from a damaged row's checksum, the log or the archive.
+
+    Alone it decides nothing.
+    """
     await region.put("k", "1")
     group = await group_of(region, "k")
     await eventually(lambda: alike_and_sound(region, group))
@@ -174,8 +177,7 @@ async def test_two_damaged_replicas_are_mended_by_a_witness_or_not_at_all(region
     await eventually(lambda: alike_and_sound(region, group))
 
 
-async def test_a_damaged_archive_is_reported_and_so_is_one_that_is_not_what_the_replicas_hold(region, tmp_path):
-    """An archived object with a changed byte is named; a sound object that makes another row than the replicas hold is told of."""
+async def test_an_archive_that_is_damaged_or_differs_from_the_replicas_is_reported(region, tmp_path):
     await region.put("k", "1")
     group = await group_of(region, "k")
     folder = tmp_path / "archive" / group
@@ -277,7 +279,7 @@ async def test_customers_see_no_wrong_value_and_no_failed_read_while_a_nodes_ite
     assert {pk: int(await region.get(pk)) for pk in names} == latest
 
 
-async def test_a_follower_that_meets_damage_has_it_mended(region):
+async def test_a_follower_that_reads_a_damaged_row_has_it_repaired(region):
     """A damaged row that an eventual read met is sound soon afterwards, without a scrub; the read was answered by another replica."""
     await region.put("k", "1")
     group = await group_of(region, "k")
@@ -290,7 +292,7 @@ async def test_a_follower_that_meets_damage_has_it_mended(region):
 
 
 async def test_a_scan_over_many_damaged_items_is_answered_by_the_leader(region):
-    """A page of items that are all damaged is mended as a whole before it is answered."""
+    """A page of damaged items is repaired as a whole before the response."""
     for n in range(40):
         await region.put(f"k{n}", "v")
     for node in nodes(region).values():
@@ -301,8 +303,8 @@ async def test_a_scan_over_many_damaged_items_is_answered_by_the_leader(region):
     assert {item["v"]["S"] for item in page.items} == {"v"}
 
 
-async def test_a_damaged_page_that_nobody_reads_costs_its_node_the_table_which_is_rebuilt(make_region, tmp_path):
-    """The node's own look at its pages finds it; the node goes on with a new table, and has everything again soon."""
+async def test_a_damaged_page_that_nobody_reads_makes_its_node_rebuild_the_table(make_region, tmp_path):
+    """The node's own page check finds it."""
     region = make_region(
         scrub=ScrubConfig(every_seconds=1e6, pages_every_seconds=0.3),
         archive=ArchiveConfig(store="off"),
@@ -323,7 +325,7 @@ async def test_a_damaged_page_that_nobody_reads_costs_its_node_the_table_which_i
 
 @pytest.mark.slow
 async def test_a_scrub_of_ten_thousand_items_lets_requests_pass(make_region):
-    """While 10,000 rows are digested on three nodes, and again while 300 damaged ones are mended, others are served in between."""
+    """Other requests are served while three nodes digest 10,000 rows, and while 300 damaged ones are repaired."""
     region = make_region(scrub=NEVER, archive=ArchiveConfig(store="off"))
     await region.start()
     await region.put("k", "1")
@@ -383,8 +385,8 @@ async def test_a_replica_that_is_away_makes_a_scrub_incomplete_not_wrong(region)
     assert (await scrubbed(region, group)).clean
 
 
-async def test_a_leader_that_stood_still_does_not_take_the_others_for_silent(region, monkeypatch):
-    """When it has heard nobody for a while, the pause was its own: the next scrub compares all replicas."""
+async def test_a_stalled_leader_does_not_consider_the_others_silent(region, monkeypatch):
+    """The pause was its own, so the next scrub compares all replicas."""
     monkeypatch.setattr("cluster.scrub.asking.SILENT_SECONDS", 0.6)
     await region.put("k", "1")
     group = await group_of(region, "k")
@@ -394,8 +396,8 @@ async def test_a_leader_that_stood_still_does_not_take_the_others_for_silent(reg
     assert (await leader.scrub.group(group)).complete
 
 
-async def test_a_scrub_that_cannot_mend_what_it_found_is_not_called_clean(region, monkeypatch):
-    """When the log stops taking writes after the marker, the scrub has no result; the next one mends the row."""
+async def test_a_scrub_that_cannot_repair_what_it_found_is_not_clean(region, monkeypatch):
+    """If the log stops accepting writes after the marker, the scrub has no result. The next one repairs the row."""
     await region.put("k", "1")
     group = await group_of(region, "k")
     await eventually(lambda: alike_and_sound(region, group))
@@ -426,7 +428,7 @@ async def test_a_replica_that_differs_and_then_shows_no_rows_was_not_compared(re
     assert follower.name not in view.replicas
 
 
-async def test_scrub_over_http(region):
+async def test_scrubs_are_listed_and_started_over_http(region):
     """GET shows the last scrub of each group, each in the zone that leads it; POST makes one, and answers when it is done."""
     await region.put("k", "1")
     shown, made = {}, {}
@@ -463,6 +465,6 @@ async def test_a_region_scrubs_by_itself(make_region):
             assert (found["clean"], found["complete"], found["reference"]) == (True, True, "compared")
 
 
-def test_keys_of_the_region_are_what_the_strikes_expect():
-    """Rows are struck by the bytes of their partition key, which are those of its text."""
+def test_stored_keys_are_the_bytes_that_the_damage_helpers_expect():
+    """The helpers find rows by the bytes of their partition key's text."""
     assert key("k") == ItemKey(b"k", b"s")

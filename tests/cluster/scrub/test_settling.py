@@ -50,35 +50,35 @@ votes = st.sampled_from([*ROWS, Seen.ABSENT, Rotten(9, 9), Rotten(ROWS[0].lsn, R
 @st.composite
 def harm(draw, sound):
     """One replica's rows after something has happened to some of them."""
-    harmed = dict(sound)
+    damaged = dict(sound)
     for pk in draw(st.lists(st.sampled_from(sorted(sound) or [b"?"]), max_size=3, unique=True)):
         if pk not in sound:
             continue
         old = sound[pk]
         kind = draw(st.sampled_from(["body", "key", "lsn", "checksum", "gone"]))
         if kind == "gone":
-            del harmed[pk]
+            del damaged[pk]
         elif kind == "body":
-            harmed[pk] = msgspec.structs.replace(old, body=old.body + b"x")
+            damaged[pk] = msgspec.structs.replace(old, body=old.body + b"x")
         elif kind == "key":
-            harmed[pk] = msgspec.structs.replace(old, partition_key=old.partition_key + b"x")
+            damaged[pk] = msgspec.structs.replace(old, partition_key=old.partition_key + b"x")
         elif kind == "lsn":
-            harmed[pk] = msgspec.structs.replace(old, lsn=-old.lsn)
+            damaged[pk] = msgspec.structs.replace(old, lsn=-old.lsn)
         else:
-            harmed[pk] = msgspec.structs.replace(old, checksum=old.checksum ^ 1)
+            damaged[pk] = msgspec.structs.replace(old, checksum=old.checksum ^ 1)
     if draw(st.booleans()):
-        harmed[b"nobody"] = row(b"nobody", 3)
-    return harmed
+        damaged[b"nobody"] = row(b"nobody", 3)
+    return damaged
 
 
 @pytest.mark.slow
 @given(rows, st.data())
-def test_whatever_happens_to_the_rows_of_one_replica_is_found_and_settled_as_the_others_have_it(sound, data):
+def test_any_damage_to_one_replica_is_found_and_settled_by_the_others(sound, data):
     """Every row that differs is in a bucket that differs and is suspicious, and the two sound replicas decide about it."""
-    harmed = data.draw(harm(sound))
-    held = dict(zip(NODES, (list(sound.values()), list(harmed.values()), list(sound.values())), strict=True))
+    damaged = data.draw(harm(sound))
+    held = dict(zip(NODES, (list(sound.values()), list(damaged.values()), list(sound.values())), strict=True))
     findings = compare({name: digest(found) for name, found in held.items()})
-    assert bool(findings) == (sound != harmed)
+    assert bool(findings) == (sound != damaged)
     assert all(finding.differ == (NODES[1],) for finding in findings)
     suspects = set()
     for finding in findings:
@@ -97,23 +97,23 @@ def test_whatever_happens_to_the_rows_of_one_replica_is_found_and_settled_as_the
 
 
 @given(st.lists(votes, min_size=1, max_size=4), st.none() | votes)
-def test_nothing_is_written_that_only_one_voter_says(replicas, archive):
-    """Whatever is written has a sound majority of at least two voices, or the archive's in a tie; order decides nothing."""
-    said = {f"n{n}": vote for n, vote in enumerate(replicas)} | ({} if archive is None else {ARCHIVE: archive})
-    settled = settle(said)
-    assert settle(dict(reversed(said.items()))) == settled
+def test_a_repair_needs_more_than_one_vote(replicas, archive):
+    """It needs a sound majority of at least two, or the archive's vote in a tie. The order does not matter."""
+    by_voter = {f"n{n}": vote for n, vote in enumerate(replicas)} | ({} if archive is None else {ARCHIVE: archive})
+    settled = settle(by_voter)
+    assert settle(dict(reversed(by_voter.items()))) == settled
     if settled.verdict in (Verdict.REWRITE, Verdict.ERASE):
         winner = settled.row if settled.verdict is Verdict.REWRITE else Seen.ABSENT
-        heard = {
-            name: ROWS[0] if vote == Rotten(ROWS[0].lsn, ROWS[0].checksum) else vote for name, vote in said.items()
+        counted = {
+            name: ROWS[0] if vote == Rotten(ROWS[0].lsn, ROWS[0].checksum) else vote for name, vote in by_voter.items()
         }
-        voices = [name for name, vote in heard.items() if vote == winner]
-        others = [name for name, vote in heard.items() if vote != winner and not isinstance(vote, Rotten)]
-        assert len(voices) >= 2
-        assert winner in said.values()
+        voters = [name for name, vote in counted.items() if vote == winner]
+        others = [name for name, vote in counted.items() if vote != winner and not isinstance(vote, Rotten)]
+        assert len(voters) >= 2
+        assert winner in by_voter.values()
         # A witness of a row that nobody has any more may have been counted among the others here.
-        assert ROWS[0] not in said.values() or len(voices) >= len(others)
-        assert any(vote != winner for name, vote in said.items() if name != ARCHIVE)
+        assert ROWS[0] not in by_voter.values() or len(voters) >= len(others)
+        assert any(vote != winner for name, vote in by_voter.items() if name != ARCHIVE)
     elif settled.verdict is Verdict.AGREED:
         assert len(set(replicas)) == 1
         assert not isinstance(replicas[0], Rotten)
@@ -123,33 +123,33 @@ def test_nothing_is_written_that_only_one_voter_says(replicas, archive):
         assert archive != replicas[0]
 
 
-def test_a_rotten_row_bears_witness_of_what_it_was():
-    """A sound row is believed when damaged ones have its LSN and checksum; not when they were another row, nor without a sound one."""
+def test_a_damaged_row_corroborates_a_sound_one_with_its_lsn_and_checksum():
+    """It does not if it was another row, or if there is no sound one."""
     right, other = row(b"k", 2), row(b"k", 1, b"old")
-    rotten = vote_of(msgspec.structs.replace(right, body=b"rot"))
-    assert settle({"a": rotten, "b": right}).row == right
-    assert settle({"a": rotten, "b": right, "c": rotten}).wrong == ("a", "c")
-    assert settle({"a": rotten, "b": other}).verdict is Verdict.UNDECIDED
-    assert settle({"a": rotten, "b": rotten, "c": rotten}).verdict is Verdict.UNDECIDED
-    assert settle({"a": rotten, "b": rotten, "c": Seen.ABSENT}).verdict is Verdict.UNDECIDED
-    assert settle({"a": rotten, "b": other, "c": right}).row == right
+    corrupt = vote_of(msgspec.structs.replace(right, body=b"rot"))
+    assert settle({"a": corrupt, "b": right}).row == right
+    assert settle({"a": corrupt, "b": right, "c": corrupt}).wrong == ("a", "c")
+    assert settle({"a": corrupt, "b": other}).verdict is Verdict.UNDECIDED
+    assert settle({"a": corrupt, "b": corrupt, "c": corrupt}).verdict is Verdict.UNDECIDED
+    assert settle({"a": corrupt, "b": corrupt, "c": Seen.ABSENT}).verdict is Verdict.UNDECIDED
+    assert settle({"a": corrupt, "b": other, "c": right}).row == right
 
 
-def test_a_replica_that_is_behind_bears_witness_only_of_what_a_damaged_row_confirms():
-    """An older row is no vote, unless a damaged row of today has its LSN and checksum; an absence of old says nothing at all."""
+def test_a_lagging_replica_counts_only_if_a_damaged_row_confirms_it():
+    """The damaged row must have its LSN and checksum. An old absence never counts."""
     right, old = row(b"k", 2), row(b"k", 1, b"old")
-    rotten = vote_of(msgspec.structs.replace(right, body=b"rot"))
-    assert settle(with_witnesses({"a": rotten}, {"b": right})).row == right
-    assert settle(with_witnesses({"a": rotten}, {"b": old, "c": Seen.ABSENT})).verdict is Verdict.UNDECIDED
+    corrupt = vote_of(msgspec.structs.replace(right, body=b"rot"))
+    assert settle(with_witnesses({"a": corrupt}, {"b": right})).row == right
+    assert settle(with_witnesses({"a": corrupt}, {"b": old, "c": Seen.ABSENT})).verdict is Verdict.UNDECIDED
     assert with_witnesses({"a": right}, {"b": right, "c": old}) == {"a": right}
 
 
-def test_the_archive_decides_between_two_and_two():
+def test_the_archive_breaks_a_tie():
     """Two replicas that lack a row do not outvote the third when the archive has it too; without the archive they do."""
     right = row(b"k")
-    said = {"a": right, "b": Seen.ABSENT, "c": Seen.ABSENT}
-    assert settle(said).verdict is Verdict.ERASE
-    assert settle({**said, ARCHIVE: right}).row == right
+    by_voter = {"a": right, "b": Seen.ABSENT, "c": Seen.ABSENT}
+    assert settle(by_voter).verdict is Verdict.ERASE
+    assert settle({**by_voter, ARCHIVE: right}).row == right
     assert settle({"a": right, "b": row(b"k", 2), "c": Rotten(9, 9)}).verdict is Verdict.UNDECIDED
 
 
@@ -181,14 +181,14 @@ def test_buckets_cut_the_ring_in_order():
     )
 
 
-def test_who_dissents():
-    """Whoever is not with more than half; all, when there is no such half."""
+def test_replicas_outside_the_majority_dissent():
+    """Without a majority, all do."""
     assert dissenters({"a": 1, "b": 1, "c": 2}) == ("c",)
     assert dissenters({"a": 1, "b": 2}) == ("a", "b")
     assert dissenters({"a": None, "b": None}) == ()
 
 
-def test_orders_in_the_log_are_no_changes():
+def test_markers_and_erasures_are_not_changes():
     """A marker does nothing to any item; an erasure removes a row from a table, and is nothing to the archive; a change is one to both."""
     place = (1, b"\xffk", b"s")
     assert changes_of(SCRUB_MARKER) == ()
@@ -201,7 +201,7 @@ def test_orders_in_the_log_are_no_changes():
 
 
 @given(st.lists(st.booleans(), max_size=10))
-def test_entries_are_cut_behind_every_marker(marks):
+def test_entries_are_split_after_every_marker(marks):
     """The pieces are the entries, in order; a marker is only ever the last of a piece."""
     entries = [Entry(n, Ballot(1, "n"), SCRUB_MARKER if mark else b"x") for n, mark in enumerate(marks, start=1)]
     pieces = list(split_at_markers(entries))
@@ -210,7 +210,7 @@ def test_entries_are_cut_behind_every_marker(marks):
     assert not any(entry.payload == SCRUB_MARKER for piece in pieces for entry in piece[:-1])
 
 
-def test_turns_are_spread_and_damage_brings_the_next_one_near():
+def test_scrubs_are_spread_out_and_damage_brings_the_next_one_forward():
     """Groups led from one moment on are scrubbed once a period each, at different times; one with repairs soon again, but not at once."""
     schedule = Schedule(ScrubSettings(every_seconds=60.0, reference_every=4))
     names = [f"t/{n}" for n in range(8)]

@@ -61,14 +61,14 @@ class DiskTrouble:
         self.full, self.factor = False, 1.0
 
     def fsync_factor(self, component):
-        """As told."""
+        """Return the configured factor."""
         return self.factor
 
     def disk_full(self, component):
-        """As told."""
+        """Return whether the fault is installed."""
         return self.full
 
 
 def no_space():
-    """What a full disk says."""
+    """Return the error of a full disk."""
     return OSError(errno.ENOSPC, "No space left on device")

@@ -204,31 +204,31 @@ def test_a_file_that_is_cut_off_anywhere_is_noticed_or_harmless(monkeypatch):
         reopened(copy_of({other: kept for other, kept in files.items() if other != name}), node)
 
 
-class FullFor:
-    """A disk that is full at its ``first`` … ``last`` question."""
+class TemporarilyFullDisk:
+    """A disk that is full from its ``first`` to its ``last`` check."""
 
     def __init__(self, first, last):
-        self.first, self.last, self.asked = first, last, 0
+        self.first, self.last, self.checks = first, last, 0
 
     def fsync_factor(self, component):
         """As fast as ever."""
         return 1.0
 
     def disk_full(self, component):
-        """As told."""
-        self.asked += 1
-        return self.first <= self.asked <= self.last
+        """Return whether the disk is full at this check."""
+        self.checks += 1
+        return self.first <= self.checks <= self.last
 
 
 @pytest.mark.parametrize("first", range(0, 240, 60))
 def test_a_disk_that_fills_up_at_any_moment_loses_nothing(monkeypatch, first):
-    """Whatever is refused may be tried again when there is space; what was acknowledged before, meanwhile and after is there."""
+    """A rejected write may be retried when there is space, and every acknowledged write is kept."""
     monkeypatch.setattr("cluster.storage.wal.SEGMENT_BYTES", 2000)
     for start in range(first, first + 60, 3):
         draw = random.Random(start)
-        disk = SimulatedDisk("n", FullFor(10**9, 0), random.Random(start))
+        disk = SimulatedDisk("n", TemporarilyFullDisk(10**9, 0), random.Random(start))
         node = Node.on(disk)
-        disk._faults = FullFor(start, start + draw.randrange(12))
+        disk._faults = TemporarilyFullDisk(start, start + draw.randrange(12))
         refused = 0
         while sum(node.last.values()) < 60:
             try:
@@ -243,6 +243,6 @@ def test_a_disk_that_fills_up_at_any_moment_loses_nothing(monkeypatch, first):
                 break
             except (OSError, apsw.Error):
                 refused += 1
-        assert refused or disk._faults.asked < start
+        assert refused or disk._faults.checks < start
         node.stop()
         assert reopened(disk, node) == dict.fromkeys(GROUPS, "intact")

@@ -16,7 +16,7 @@ KEYS = 40
 
 
 class LogHistory:
-    """The lives of one log, and what was acknowledged in them: the last LSN and the promise of each group."""
+    """The runs of one log, and what was acknowledged in them: the last LSN and the promise of each group."""
 
     def __init__(self, seed):
         self.draw = random.Random(seed)
@@ -75,8 +75,8 @@ class LogHistory:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 150, 50))
-def test_a_log_keeps_what_it_acknowledged_whatever_ends_its_lives(monkeypatch, first):
-    """Every acknowledged promise and entry that is still needed is there in the next life, and no crash is taken for damage."""
+def test_a_log_keeps_what_it_acknowledged_through_any_crash(monkeypatch, first):
+    """Every needed promise and entry is there after the restart, and no crash is mistaken for damage."""
     for seed in range(first, first + 50):
         history = LogHistory(seed)
         monkeypatch.setattr("cluster.storage.wal.SEGMENT_BYTES", history.draw.choice([300, 1000, 5000]))
@@ -86,7 +86,10 @@ def test_a_log_keeps_what_it_acknowledged_whatever_ends_its_lives(monkeypatch, f
 
 
 class TableHistory:
-    """The lives of one item table; ``states`` are the items as of each LSN, ``durable`` the LSN that must not be lost."""
+    """The runs of one item table.
+
+    ``states`` has the items as of each LSN, and ``durable`` the LSN that must not be lost.
+    """
 
     def __init__(self, seed):
         self.draw = random.Random(seed)
@@ -135,8 +138,11 @@ class TableHistory:
 # Seeds below 10,000 that have found something: torn marks and headers of SQLite's log, met again in a later life.
 @pytest.mark.slow
 @pytest.mark.parametrize("seeds", [(1603, 1617, 2335, 3003, 4112), range(40), range(40, 80)], ids=["found", "0", "40"])
-def test_a_table_keeps_what_was_durable_whatever_ends_its_lives(seeds):
-    """The items are those of one LSN, at or after the durable one, in every next life; no crash is taken for damage."""
+def test_a_table_keeps_what_was_durable_through_any_crash(seeds):
+    """After each restart the items are those of one LSN, at or after the durable one.
+
+    No crash is mistaken for damage.
+    """
     for seed in seeds:
         history = TableHistory(seed)
         for _ in range(history.draw.randint(1, 5)):

@@ -176,7 +176,7 @@ def test_checkpointed_items_survive(machine):
 
 
 def test_a_reader_sees_what_was_committed_before_it(machine):
-    """A snapshot stays as it is while the writer goes on, and holds back nothing but the log's new beginning."""
+    """A snapshot does not change while the writer continues, and delays only the log's restart."""
     items = ItemTable(machine.disk)
     items.host(GROUP, table())
     put(items, 1, b"a")
@@ -238,21 +238,21 @@ def test_a_log_that_lost_what_was_checkpointed_is_not_opened(machine):
 # --- what was not synced is lost (on the simulated disk, sometimes) -------------------------------------------------------
 
 
-def outcomes(scene, seeds=200):
-    """What ``scene`` says after a crash with each of many seeds."""
-    return {scene(Simulated(None, seed)) for seed in range(seeds)}
+def outcomes(scenario, seeds=200):
+    """Return the results of ``scenario`` after a crash with each of many seeds."""
+    return {scenario(Simulated(None, seed)) for seed in range(seeds)}
 
 
 def test_what_was_not_synced_may_be_there_whole_torn_or_not_at_all():
     """Every outcome that a real disk can have occurs: nothing, a piece, a piece with garbage, everything, no file."""
 
-    def scene(machine):
+    def scenario(machine):
         machine.disk.append("f", b"a" * 10)
         machine.disk.sync("f")
         machine.disk.append("f", b"b" * 10)
         return machine.crash().read("f")
 
-    seen = outcomes(scene)
+    seen = outcomes(scenario)
     assert all(found.startswith(b"a" * 10) for found in seen)
     assert {b"a" * 10, b"a" * 10 + b"b" * 10} <= seen
     assert any(set(found[10:]) - set(b"b") for found in seen)
@@ -262,11 +262,11 @@ def test_what_was_not_synced_may_be_there_whole_torn_or_not_at_all():
 def test_a_new_name_may_be_lost_without_a_sync():
     """A file that was never synced may not be there at all."""
 
-    def scene(machine):
+    def scenario(machine):
         machine.disk.append("f", b"x")
         return "f" in machine.crash().names("")
 
-    assert outcomes(scene, 30) == {False, True}
+    assert outcomes(scenario, 30) == {False, True}
 
 
 def test_a_crash_at_any_step_of_a_replacement_leaves_the_old_or_the_new():
@@ -292,7 +292,7 @@ def test_a_crash_at_any_step_of_a_replacement_leaves_the_old_or_the_new():
 def test_items_that_were_not_made_durable_may_be_lost_but_never_mixed():
     """After a crash the items are those of one commit, with its LSN: of the last durable one, or of a later one."""
 
-    def scene(machine):
+    def scenario(machine):
         items = ItemTable(machine.disk)
         items.host(GROUP, table())
         for lsn in range(1, 8):
@@ -310,7 +310,7 @@ def test_items_that_were_not_made_durable_may_be_lost_but_never_mixed():
         again.close()
         return applied
 
-    seen = outcomes(scene, 60)
+    seen = outcomes(scenario, 60)
     assert min(seen) == 3
     assert max(seen) == 7
 
@@ -351,7 +351,7 @@ def test_a_crash_at_any_step_of_a_checkpoint_loses_nothing(first):
 def test_the_same_seed_makes_the_same_crash():
     """Two disks with one seed and one history are the same, byte for byte, where SQLite draws no numbers of its own."""
 
-    def scene(seed):
+    def scenario(seed):
         machine = Simulated(None, seed)
         for number in range(20):
             machine.disk.append(f"f{number % 3}", bytes([number]) * 100)
@@ -360,4 +360,4 @@ def test_the_same_seed_makes_the_same_crash():
         disk = machine.crash()
         return [(name, disk.read(name)) for name in disk.names("")]
 
-    assert scene(5) == scene(5) != scene(6)
+    assert scenario(5) == scenario(5) != scenario(6)

@@ -7,8 +7,8 @@ import pytest
 from cluster.storage.table import TableDamaged
 
 
-async def test_a_node_with_a_damaged_table_is_opened_anew_by_itself(region):
-    """The old table is set aside for people, its items come back by snapshot, and nobody reads a wrong value meanwhile."""
+async def test_a_node_with_a_damaged_table_reopens_by_itself(region):
+    """The old table is kept for diagnosis, its items return by snapshot, and no wrong value is served meanwhile."""
     for number in range(20):
         await region.put(f"key {number}", str(number))
     zone = region.zones["az2"]

@@ -27,7 +27,7 @@ def items(tmp_path):
     made.close()
 
 
-def test_applied_survives_with_its_items(tmp_path):
+def test_the_applied_lsn_survives_with_its_items(tmp_path):
     """After a crash the items are those of the last commit, and so is the LSN."""
     items = ItemTable(RealDisk(tmp_path, "n"))
     items.host("t/0", table())
@@ -54,8 +54,7 @@ def delete(items, lsn, pk):
     items.apply(GROUP, [Entry(lsn, BALLOT, encode_change(Change(key_hash(pk), pk, b"", None)))])
 
 
-def test_what_is_gathered_in_memory_is_read_like_what_is_written(items):
-    """Whether a key's newest change is written to the file yet makes no difference to any reader."""
+def test_buffered_changes_are_read_like_written_ones(items):
 
     def everything():
         rows, _ = items.rows(GROUP, None)
@@ -75,7 +74,7 @@ def test_what_is_gathered_in_memory_is_read_like_what_is_written(items):
     assert (got(items, b"b"), everything()) == (b"6", {b"b": (b"6", 6)})
 
 
-def test_only_so_much_is_gathered_in_memory(items):
+def test_the_write_buffer_is_bounded(items):
     """Many keys' changes are written before the next commit."""
     for lsn in range(1, 2 * GATHERED_CHANGES):
         put(items, lsn, str(lsn).encode())
@@ -124,8 +123,8 @@ def test_a_page_ends_at_a_megabyte(items):
     assert sum(map(len, page.bodies)) <= 1024 * 1024 + 100_000
 
 
-def test_damage_is_found_and_undone(items):
-    """Every damaged item is refused by its checksum; mending restores all but those written since."""
+def test_damage_is_detected_and_repaired(items):
+    """Each damaged item fails its checksum. The repair restores all but those written since."""
     put(items, 1, b"a")
     put(items, 2, b"b")
     assert items.damage() == 2
@@ -299,7 +298,7 @@ def test_a_rows_checksum_covers_its_key_and_its_lsn(items):
 
 
 def test_a_checkpoint_keeps_everything(tmp_path):
-    """What was folded into the database file is there after the log has begun anew, and every page is sound."""
+    """Checkpointed data is still there after the log restarts, and every page is sound."""
     disk = RealDisk(tmp_path, "n")
     items = ItemTable(disk)
     items.host("t/0", table())
@@ -338,7 +337,10 @@ def test_a_frame_of_the_databases_log_may_begin_with_its_header_or_its_page(tmp_
 
 
 def test_a_frame_that_is_not_written_as_a_whole_is_refused(items):
-    """SQLite writes a page alone when its cache has spilled. Rather than a log that lies there is an error, which no one takes for damage."""
+    """SQLite writes a lone page when its cache spills.
+
+    That gives an error, which is not mistaken for damage, and never a wrong log.
+    """
     items._db.execute("PRAGMA cache_size=2; PRAGMA cache_spill=1").fetchall()
     count = "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 500)"
     with pytest.raises(UnknownLog):
@@ -365,8 +367,8 @@ class BusyWorker:
 
 
 @pytest.mark.slow
-async def test_the_databases_log_begins_anew_while_writes_go_on(tmp_path):
-    """However much is written, SQLite's own log holds little more than what came since it was last folded."""
+async def test_the_databases_log_restarts_while_writes_continue(tmp_path):
+    """It holds little more than what was written since the last checkpoint."""
     disk = RealDisk(tmp_path, "n")
     items = ItemTable(disk)
     items.host("t/0", table())
@@ -382,7 +384,7 @@ async def test_the_databases_log_begins_anew_while_writes_go_on(tmp_path):
     items.close()
 
 
-def test_what_was_read_or_written_a_moment_ago_needs_no_database(items):
+def test_recently_used_items_are_cached(items):
     """An item is read from the database once; a change, a deletion and a snapshot are seen at once all the same."""
     put(items, 1, b"a", body=b"one")
     items.commit()
@@ -399,7 +401,7 @@ def test_what_was_read_or_written_a_moment_ago_needs_no_database(items):
     assert got(items, b"a") is None
 
 
-def test_only_so_much_is_kept_of_what_was_read():
+def test_the_read_cache_is_bounded():
     """The oldest go first, by bytes; what is put again counts once."""
     recent = RecentItems(most_bytes=3 * 256 + 30)
     for number in range(3):

@@ -40,7 +40,7 @@ def segment_of(batches):
 
 @given(st.lists(st.integers(1, 3), max_size=10), st.data())
 def test_a_torn_tail_loses_only_itself(sizes, data):
-    """Wherever the power goes, the batches before the cut are read, and no bytes below anybody's evidence are bad."""
+    """Wherever the power fails, the earlier batches are read, and nothing known to be durable is bad."""
     whole, ends = segment_of([[record(n * 10 + i) for i in range(size)] for n, size in enumerate(sizes)])
     cut = data.draw(st.integers(ends[0], len(whole)))
     content = read_segment(7, whole[:cut])
@@ -50,17 +50,20 @@ def test_a_torn_tail_loses_only_itself(sizes, data):
 
 @given(st.lists(st.integers(1, 3), min_size=1, max_size=6), st.data())
 def test_a_changed_byte_is_noticed_wherever_it_is(sizes, data):
-    """One changed byte costs exactly one frame; below a later frame it is damage, in the last frame it cannot be told from a torn tail."""
+    """One changed byte costs one frame.
+
+    Before a later frame it is damage, and in the last it looks like a torn tail.
+    """
     whole, ends = segment_of([[record(n * 10 + i) for i in range(size)] for n, size in enumerate(sizes)])
     at = data.draw(st.integers(0, len(whole) - 1))
     changed = bytearray(whole)
     changed[at] ^= data.draw(st.integers(1, 255))
     content = read_segment(7, bytes(changed))
-    struck = next(n for n, end in enumerate(ends) if at < end)
-    assert [batch.end for batch in content.batches] == [end for n, end in enumerate(ends) if n != struck]
+    damaged = next(n for n, end in enumerate(ends) if at < end)
+    assert [batch.end for batch in content.batches] == [end for n, end in enumerate(ends) if n != damaged]
     (bad,) = content.bad
-    assert (bad.offset < content.evidence()) == (struck < len(sizes))
-    assert bad.groups in (None, ("g",) if struck else ())
+    assert (bad.offset < content.evidence()) == (damaged < len(sizes))
+    assert bad.groups in (None, ("g",) if damaged else ())
 
 
 def test_a_frame_of_another_segment_is_no_frame():
@@ -71,8 +74,8 @@ def test_a_frame_of_another_segment_is_no_frame():
 
 
 @given(st.lists(st.tuples(st.integers(1, 8), st.integers(1, 3)), max_size=12), st.integers(0, 8))
-def test_a_summary_stands_for_the_log(appends, after):
-    """Replaying a summary, after the log or instead of it, gives the log without what the summary was told to leave out."""
+def test_a_summary_can_replace_the_log(appends, after):
+    """Replayed after the log or instead of it, it gives the log without the omitted entries."""
     log = GroupLog()
     for first, count in appends:
         entries = tuple(Entry(first + i, BALLOT, b"") for i in range(count))
@@ -86,7 +89,7 @@ def test_a_summary_stands_for_the_log(appends, after):
 
 
 def test_recovered_entries_are_consecutive():
-    """A replica is told the entries that follow its items without a hole; a hole behind its items is noticed."""
+    """A replica gets the entries that follow its items. A gap after its items is noticed."""
     log = replay([record(1), record(2), record(3), record(5)])["g"]
     recovered = log.recovered(1)
     assert [entry.lsn for entry in recovered.entries] == [2, 3]
@@ -96,12 +99,12 @@ def test_recovered_entries_are_consecutive():
     assert log.misses(3)
 
 
-def test_applied_entries_come_back_when_the_log_vouches_for_them():
-    """With the ballot of the entry that was applied, all below it down to the last snapshot is told; with another, nothing is."""
+def test_applied_entries_are_recovered_only_if_the_logs_ballot_matches():
+    """With the applied entry's ballot, all entries since the last snapshot are recovered. With another, none are."""
     log = replay([record(lsn) for lsn in (1, 2, 3, 4, 5)])["g"]
-    told = log.recovered(4, ballot=BALLOT, after=1)
-    assert [entry.lsn for entry in told.entries] == [2, 3, 4, 5]
-    assert (told.first_lsn, told.applied) == (2, 4)
+    recovered = log.recovered(4, ballot=BALLOT, after=1)
+    assert [entry.lsn for entry in recovered.entries] == [2, 3, 4, 5]
+    assert (recovered.first_lsn, recovered.applied) == (2, 4)
     doubtful = log.recovered(4, ballot=Ballot(BALLOT.number + 1, "other"))
     assert [entry.lsn for entry in doubtful.entries] == [5]
     assert log.recovered(5, ballot=BALLOT, after=3).first_lsn == 4
@@ -164,8 +167,11 @@ def damage(path, needle):
     path.write_bytes(bytes(data))
 
 
-def test_damage_is_told_from_a_torn_tail(tmp_path):
-    """A batch that was durable is not cut off silently: its groups are lost, others keep all, and people keep the segment."""
+def test_damage_is_distinguished_from_a_torn_tail(tmp_path):
+    """A durable batch is never cut off silently.
+
+    Its groups are lost, the others are intact, and the segment is kept.
+    """
     wal, _ = opened(RealDisk(tmp_path, "n"))
     wal.append([record(1), record(1, group="h")])
     wal.append([record(2, payload=b"needle")])
@@ -197,7 +203,7 @@ def test_a_lost_group_may_become_sound_again(tmp_path):
     assert opened(RealDisk(tmp_path, "n"))[1].lost == frozenset()
 
 
-def test_a_rested_log_is_sealed(tmp_path):
+def test_an_idle_log_is_sealed(tmp_path):
     """Damage to the very last batch is noticed once the log has been sealed; a damaged seal costs nothing."""
     wal, _ = opened(RealDisk(tmp_path, "n"))
     wal.append([record(1, payload=b"needle")])
@@ -237,7 +243,7 @@ def test_no_log_at_all_is_noticed(tmp_path):
     assert recovery.lost_among(()) == set()
 
 
-def test_old_segments_go_when_nothing_in_them_is_needed(tmp_path, monkeypatch):
+def test_old_segments_are_removed_when_nothing_in_them_is_needed(tmp_path, monkeypatch):
     """Compaction keeps promises, commits and the entries that are needed, and removes segments without rewriting them."""
     monkeypatch.setattr(wal_module, "SEGMENT_BYTES", 1000)
     wal, _ = opened(RealDisk(tmp_path, "n"))
@@ -274,8 +280,8 @@ def test_a_quiet_group_does_not_hold_the_log_back(tmp_path, monkeypatch):
     assert lsns(recovery)[-1] == 300
 
 
-def test_what_a_quiet_group_holds_back_goes_without_copying_the_busy_ones(tmp_path, monkeypatch):
-    """Only the quiet group's entries move into the new head; entries that a later record had replaced do not come back."""
+def test_compaction_copies_only_the_quiet_groups_entries(tmp_path, monkeypatch):
+    """Entries that a later record replaced do not come back."""
     monkeypatch.setattr(wal_module, "SEGMENT_BYTES", 2000)
     monkeypatch.setattr(wal_module, "MOVE_BYTES", 5000)
     disk = RealDisk(tmp_path, "n")
@@ -374,7 +380,7 @@ async def test_group_commit_shares_fsyncs(tmp_path):
     await log.close()
 
 
-async def test_group_commit_seals_a_log_that_rests(tmp_path):
+async def test_group_commit_seals_an_idle_log(tmp_path):
     """A moment after the last batch there is evidence that it was durable, without anybody closing the log."""
     log, task = committing(RealDisk(tmp_path, "n"))
     log.add(record(1), lambda: None)
@@ -409,7 +415,7 @@ async def test_group_commit_waits_for_space(tmp_path):
     await log.close()
 
 
-async def test_group_commit_keeps_nobody_waiting_who_comes_alone(tmp_path):
+async def test_group_commit_does_not_delay_a_lone_writer(tmp_path):
     """A log whose records come together waits for more of them; one whose records come one after the other does not."""
     log, task = committing(RealDisk(tmp_path, "n"))
     for lsn in range(1, 61):

@@ -22,8 +22,7 @@ async def test_work_is_done_in_order_in_one_other_thread():
     await worker.close()
 
 
-async def test_what_work_raises_is_raised_to_who_waits():
-    """An exception reaches the caller, and the worker goes on."""
+async def test_an_exception_reaches_the_caller_and_the_worker_continues():
     worker = ThreadWorker("n")
 
     def refuse():

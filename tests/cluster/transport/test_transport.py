@@ -23,18 +23,18 @@ from tests.timing import at_once
 QUESTION = ReadItem("t/0", ItemKey(b"a"), True)
 
 
-class Ears:
-    """A component that remembers what it was told, and answers after ``delay``."""
+class RecordingComponent:
+    """A component that records its messages, and responds after ``delay``."""
 
     def __init__(self, delay=0.0):
-        self.delay, self.heard = delay, []
+        self.delay, self.received = delay, []
 
     def told(self, sender, body):
         """Remember it."""
-        self.heard.append((sender, body))
+        self.received.append((sender, body))
 
     async def asked(self, sender, body, deadline):
-        """Say who asked."""
+        """Respond with the sender's name."""
         await asyncio.sleep(self.delay)
         return ItemIs(sender.encode())
 
@@ -73,20 +73,18 @@ async def hubs(*, secrets=(b"s", b"s"), ports=(7301, 7302), paths=(None, None), 
 
 
 @pytest.mark.parametrize("where", [0, 1])
-async def test_ask_and_tell(where):
-    """A component is asked and told by name, in the same process as in another."""
+async def test_components_are_reached_by_name_in_any_process(where):
     async with hubs() as (here, there):
-        ears = Ears()
-        (here, there)[where].attach(f"az{where + 1}-node-1", ears)
+        component = RecordingComponent()
+        (here, there)[where].attach(f"az{where + 1}-node-1", component)
         answer = await here.ask("az1-router-1", f"az{where + 1}-node-1", QUESTION, timeout_seconds=1)
         assert answer == ItemIs(b"az1-router-1")
         here.tell("az1-router-1", f"az{where + 1}-node-1", RoutesChanged())
         await asyncio.sleep(0.05)
-        assert ears.heard == [("az1-router-1", RoutesChanged())]
+        assert component.received == [("az1-router-1", RoutesChanged())]
 
 
-async def test_refusals_are_immediate():
-    """Nobody waits for a component that is not there, in a zone that is there or in one that is not."""
+async def test_a_missing_component_is_refused_at_once():
     async with hubs() as (here, _):
         for receiver in ("az1-node-1", "az2-node-1", "az9-node-1"):
             with at_once(), pytest.raises(Unreachable) as raised:
@@ -94,44 +92,42 @@ async def test_refusals_are_immediate():
             assert not raised.value.sent
 
 
-async def test_silence_ends_at_the_deadline():
-    """An ask without an answer ends when the asker's patience does."""
+async def test_an_unanswered_request_ends_at_its_deadline():
     async with hubs() as (here, there):
-        there.attach("az2-node-1", Ears(delay=5))
+        there.attach("az2-node-1", RecordingComponent(delay=5))
         with pytest.raises(NoAnswer):
             await here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=0.05)
 
 
-async def test_a_component_that_falls_while_asked():
-    """Its askers learn at once that the outcome is unknown."""
+async def test_callers_learn_at_once_that_a_component_has_crashed():
+    """The outcome of their requests is unknown."""
     async with hubs() as (here, there):
-        there.attach("az2-node-1", Ears(delay=5))
-        asking = asyncio.create_task(here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=5))
+        there.attach("az2-node-1", RecordingComponent(delay=5))
+        request = asyncio.create_task(here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=5))
         await asyncio.sleep(0.1)
         there.detach("az2-node-1")
         with pytest.raises(Unreachable) as raised:
-            await asking
+            await request
         assert raised.value.sent
 
 
-async def test_a_zone_that_falls_and_returns():
-    """A lost connection fails what was asked over it, and is made again by itself."""
+async def test_a_lost_connection_fails_its_requests_and_reconnects():
     topology = region_on((7303, 7304))
     here, there = hub(topology, "az1"), hub(topology, "az2")
-    there.attach("az2-node-1", Ears(delay=5))
+    there.attach("az2-node-1", RecordingComponent(delay=5))
     running = asyncio.create_task(here.run())
     other = asyncio.create_task(there.run())
     async with asyncio.timeout(3):
         while not here.connected():
             await asyncio.sleep(0.01)
-    asking = asyncio.create_task(here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=5))
+    request = asyncio.create_task(here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=5))
     await asyncio.sleep(0.05)
     other.cancel()
     with pytest.raises(Unreachable) as raised:
-        await asking
+        await request
     assert raised.value.sent
     again = hub(topology, "az2")
-    again.attach("az2-node-1", Ears())
+    again.attach("az2-node-1", RecordingComponent())
     other = asyncio.create_task(again.run())
     async with asyncio.timeout(3):
         while not here.connected():
@@ -152,8 +148,7 @@ async def test_a_wrong_secret_is_refused():
 
 
 @pytest.mark.parametrize("noise", [b"GET / HTTP/1.1\r\n\r\n" * 200, b"\x00\x00\x00\x04\x00\x00\x00\x00abcd"])
-async def test_noise_is_refused(noise):
-    """Bytes that are no frames end their connection and nothing else."""
+async def test_garbage_closes_only_its_own_connection(noise):
     async with hubs(ports=(7307, 7308)) as (here, there):
         reader, writer = await asyncio.open_connection("127.77.2.250", 7307 + 100 * WORKER)
         writer.write(noise)
@@ -162,29 +157,27 @@ async def test_noise_is_refused(noise):
                 while await reader.read(1000):
                     pass
         writer.close()
-        there.attach("az2-node-1", Ears())
+        there.attach("az2-node-1", RecordingComponent())
         await here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=1)
 
 
-async def test_pause_holds_and_resume_lets_go():
-    """What is sent to a paused component arrives when it goes on."""
+async def test_a_paused_component_gets_its_messages_when_it_resumes():
     async with hubs(ports=(7309, 7310)) as (here, there):
-        ears = Ears()
-        there.attach("az2-node-1", ears)
+        component = RecordingComponent()
+        there.attach("az2-node-1", component)
         there.pause("az2-node-1")
         here.tell("az1-router-1", "az2-node-1", RoutesChanged())
         await asyncio.sleep(0.05)
-        assert ears.heard == []
+        assert component.received == []
         there.resume("az2-node-1")
         await asyncio.sleep(0.05)
-        assert len(ears.heard) == 1
+        assert len(component.received) == 1
 
 
-async def test_too_many_asks_are_refused(monkeypatch):
-    """A component serves a bounded number of asks; the rest are refused at once."""
+async def test_requests_over_the_limit_are_refused_at_once(monkeypatch):
     monkeypatch.setattr("cluster.transport.hub.MAX_SERVING", 2)
     async with hubs(ports=(7311, 7312)) as (here, there):
-        there.attach("az2-node-1", Ears(delay=0.2))
+        there.attach("az2-node-1", RecordingComponent(delay=0.2))
         asks = [here.ask("az1-router-1", "az2-node-1", QUESTION, timeout_seconds=1) for _ in range(5)]
         answers = await asyncio.gather(*asks)
         refused = [a for a in answers if isinstance(a, Refused)]
@@ -192,8 +185,7 @@ async def test_too_many_asks_are_refused(monkeypatch):
         assert refused[0].kind == ErrorKind.UNAVAILABLE
 
 
-async def test_one_way_partition():
-    """A one-way partition loses what goes one way only."""
+async def test_a_one_way_partition_loses_messages_in_one_direction():
     faults = FaultSet({})
     faults.add("f", Fault.model_validate({"kind": "partition", "from": "a", "to": "b", "one_way": True}))
     assert faults.fate("a", "b").lost

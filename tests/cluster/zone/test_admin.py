@@ -35,8 +35,7 @@ def admin(region, path, zone=0):
     return f"http://{region.topology.zones[zone].admin}{path}"
 
 
-async def test_token_is_needed(guarded, http):
-    """Without the token nothing can be seen or broken."""
+async def test_the_admin_api_needs_the_token(guarded, http):
     for headers in ({}, {"Authorization": "Bearer wrong"}):
         for path in ("/state", "/faults"):
             assert (await http.get(admin(guarded, path), headers=headers)).status == 401
@@ -45,8 +44,7 @@ async def test_token_is_needed(guarded, http):
     assert guarded.zones["az1"].components.up("az1-node-1")
 
 
-async def test_ready_and_state(guarded, http):
-    """A zone that serves says so, and shows its replicas; every group has one leader that serves."""
+async def test_a_ready_zone_shows_its_replicas_and_leaders(guarded, http):
     assert (await http.get(admin(guarded, "/ready"), headers=TOKEN)).status == 200
     serving = {}
     for zone in range(3):
@@ -57,8 +55,8 @@ async def test_ready_and_state(guarded, http):
     assert len(serving) == 4
 
 
-async def test_fault_by_http(guarded, http):
-    """A fault is in force when the answer comes, is listed, and is gone when its removal is answered."""
+async def test_a_fault_is_installed_listed_and_removed_over_http(guarded, http):
+    """Each change is in force when its response arrives."""
     order = {"id": "f1", "fault": {"kind": "crash", "node": "az1-node-1"}}
     answer = await http.post(admin(guarded, "/faults"), json=order, headers=TOKEN)
     assert answer.status == 200
@@ -82,8 +80,8 @@ BAD_ORDERS = (
 )
 
 
-async def test_bad_orders_are_refused(guarded, http):
-    """What cannot be done is refused with a sentence, and a body without bound is not read."""
+async def test_invalid_requests_are_rejected_with_a_message(guarded, http):
+    """A body of unbounded size is not read."""
     for order, status in BAD_ORDERS:
         answer = await http.post(admin(guarded, "/faults"), json=order, headers=TOKEN)
         assert answer.status == status
@@ -101,7 +99,7 @@ async def metrics(http, region, node):
     return {line.rpartition(" ")[0]: float(line.rpartition(" ")[2]) for line in lines}
 
 
-async def test_metrics_count_what_was_asked(region, http):
+async def test_metrics_count_requests_on_the_nodes_that_served_them(region, http):
     """Requests, leaders, fsyncs and elections are on the pages of the nodes that had them."""
     for number in range(20):
         await region.put(str(number), "x")
@@ -129,8 +127,7 @@ async def test_metrics_count_what_was_asked(region, http):
     assert all(any(name.startswith("store_build_info") for name in page) for page in pages)
 
 
-async def test_muted_metrics(region, http):
-    """A muted node shows no metrics and serves as before."""
+async def test_a_muted_node_serves_without_metrics(region, http):
     await region.zones["az1"].actions.add("f", Fault.model_validate({"kind": "mute_metrics", "node": "az1-node-1"}))
     assert await metrics(http, region, "az1-node-1") == 503
     assert isinstance(await metrics(http, region, "az1-node-2"), dict)
@@ -139,8 +136,7 @@ async def test_muted_metrics(region, http):
     assert isinstance(await metrics(http, region, "az1-node-1"), dict)
 
 
-async def test_throttling(make_region, http):
-    """A partition asked for more than its units refuses the rest as throttled, and recovers."""
+async def test_an_overloaded_partition_throttles_and_recovers(make_region, http):
     region = make_region(tables=(TableConfig(name="canary", partitions=1, write_units_per_partition=2),))
     await region.start()
     answers = await asyncio.gather(*(region.put(str(n), "x") for n in range(60)), return_exceptions=True)

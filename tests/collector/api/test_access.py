@@ -20,10 +20,8 @@ from tests.collector.samples import make_batch, running
 Configure = Callable[..., CollectorConfig]
 
 
-async def test_with_a_client_authority_nobody_gets_in_without_its_certificate(
-    config_of: Configure, tmp_path: Path
-) -> None:
-    """A certificate from it: accepted. None, or another authority's: no HTTP at all. The token is asked for besides."""
+async def test_with_a_client_authority_a_certificate_is_required(config_of: Configure, tmp_path: Path) -> None:
+    """Without one, or with another authority's, the handshake fails. The token is needed as well."""
     ours, others = Authority(tmp_path, "ours"), Authority(tmp_path, "others")
     certificate, key = ours.issue("collector")
     (tmp_path / "token").write_text("secret")
@@ -59,8 +57,8 @@ async def test_commands_get_in_with_a_components_certificate(config_of: Configur
             await LedgerClient.from_config(Config().model_copy(update={"collector": config})).get("/ready", {})
 
 
-async def test_the_judgement_gets_in_with_its_certificate(config_of: Configure, tmp_path: Path) -> None:
-    """Its own client reads the feed of a collector that asks for a certificate; without one it gets nothing."""
+async def test_the_alarm_engine_reads_the_feed_with_its_certificate(config_of: Configure, tmp_path: Path) -> None:
+    """Without one it gets nothing."""
     ours = Authority(tmp_path, "ours")
     certificate, key = ours.issue("collector")
     config = config_of(tls_certificate_file=certificate, tls_key_file=key, client_ca_file=ours.file)
@@ -71,14 +69,15 @@ async def test_the_judgement_gets_in_with_its_certificate(config_of: Configure, 
         client = CollectorClient(url, None, trusting(ours, ours.issue("cfa")))
         assert [entry.cursor for entry in await client.read(0, limit=10, wait_seconds=0)] == [1]
         await client.close()
-        stranger = CollectorClient(url, None, trusting(ours))
+        anonymous = CollectorClient(url, None, trusting(ours))
         with pytest.raises(FeedUnavailable):
-            await stranger.read(0, limit=10, wait_seconds=0)
-        await stranger.close()
+            await anonymous.read(0, limit=10, wait_seconds=0)
+        await anonymous.close()
 
 
-async def test_whoever_does_not_finish_a_handshake_is_put_out(config_of: Configure, tmp_path: Path) -> None:
-    """A connection that never says a word of TLS is closed after the time for a request."""
+async def test_an_unfinished_handshake_is_closed_after_the_request_timeout(
+    config_of: Configure, tmp_path: Path
+) -> None:
     ours = Authority(tmp_path, "ours")
     certificate, key = ours.issue("collector")
     config = config_of(tls_certificate_file=certificate, tls_key_file=key, request_seconds=0.5)
@@ -90,8 +89,8 @@ async def test_whoever_does_not_finish_a_handshake_is_put_out(config_of: Configu
         writer.close()
 
 
-async def test_a_token_for_readers_does_not_write(config_of: Configure, tmp_path: Path) -> None:
-    """The writers' token does both; without any, nothing is written and nothing but the collector's own figures is read."""
+async def test_a_read_token_cannot_write(config_of: Configure, tmp_path: Path) -> None:
+    """The write token does both. Without a token, only the collector's own figures can be read."""
     (tmp_path / "write").write_text("w")
     (tmp_path / "read").write_text("r")
     config = config_of(token_file=tmp_path / "write", read_token_file=tmp_path / "read")
@@ -119,13 +118,13 @@ async def test_a_token_for_readers_does_not_write(config_of: Configure, tmp_path
 
 
 @pytest.mark.parametrize(
-    ("wrong", "says"),
+    ("wrong", "message"),
     [
         ({"tls_certificate_file": "c"}, "belong together"),
         ({"client_ca_file": "c"}, "needs tls_certificate_file"),
         ({"read_token_file": "t"}, "needs token_file"),
     ],
 )
-def test_half_a_lock_is_refused(wrong: dict[str, str], says: str) -> None:
-    with pytest.raises(ValidationError, match=says):
+def test_incomplete_tls_settings_are_rejected(wrong: dict[str, str], message: str) -> None:
+    with pytest.raises(ValidationError, match=message):
         CollectorConfig.model_validate(wrong)

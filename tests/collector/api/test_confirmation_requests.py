@@ -25,7 +25,7 @@ def failing(*, at: float = NOW, level: Level = Level.ATTEMPT, **changes: Any) ->
     return make_batch(at=at, readings=(reading,))
 
 
-def test_a_first_failure_is_asked_about_once_with_its_place() -> None:
+def test_a_first_failure_requests_one_confirmation_with_its_location() -> None:
     """Zone, cell, partition and address travel; the same cell again only after a while."""
     board = ConfirmationBoard(10, 100)
     (ask,) = board.create_requests(failing(partition="p-1", address="127.0.1.1:8443"), NOW)
@@ -36,7 +36,7 @@ def test_a_first_failure_is_asked_about_once_with_its_place() -> None:
     assert board.counts == {"asked": 3, "lately": 1, "budget": 0}
 
 
-def test_an_endpoint_has_a_budget_of_its_own() -> None:
+def test_each_endpoint_has_its_own_budget() -> None:
     """What is over the budget is counted; another endpoint's is untouched, and a minute later there is a new one."""
     board = ConfirmationBoard(2, 0)
     cells = [failing(connection=connection, endpoint="fips") for connection in Connection]
@@ -48,8 +48,8 @@ def test_an_endpoint_has_a_budget_of_its_own() -> None:
     assert ConfirmationBoard(0, 0).create_requests(failing(), NOW) == ()
 
 
-def test_no_ask_comes_of_an_answer_to_an_ask_of_the_past_or_of_a_sick_host() -> None:
-    """Confirming attempts, calls, spooled failures, throttles, and what a recused host says are passed over."""
+def test_confirmations_old_results_and_untrusted_hosts_request_no_confirmation() -> None:
+    """Calls and throttles do not either."""
     board = ConfirmationBoard(10, 0)
     for level in (Level.CONFIRM, Level.CALL):
         assert board.create_requests(failing(level=level), NOW) == ()
@@ -61,8 +61,8 @@ def test_no_ask_comes_of_an_answer_to_an_ask_of_the_past_or_of_a_sick_host() -> 
     assert len(board.create_requests(failing(), NOW)) == 1
 
 
-def test_what_is_old_is_not_told() -> None:
-    """A canary that was away is not sent after faults of the past."""
+def test_old_requests_expire() -> None:
+    """A canary that was away does not confirm past failures."""
     board = ConfirmationBoard(10, 0)
     board.create_requests(failing(), NOW)
     assert [ask.number for ask in board.list_after(0, NOW + 1).asks] == [1]
@@ -70,8 +70,8 @@ def test_what_is_old_is_not_told() -> None:
     assert board.list_after(0, NOW + OLD_SECONDS + 1) == ConfirmationRequests(1)
 
 
-async def test_whoever_waits_hears_of_a_failure_as_soon_as_it_is_durable(tmp_path: Path) -> None:
-    """A long poll over HTTP is answered within a moment of the batch; without a failure it comes back empty."""
+async def test_a_long_poll_returns_as_soon_as_a_failure_is_durable(tmp_path: Path) -> None:
+    """Without a failure it returns empty."""
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")) as client:
 
         async def asks(query: str) -> ConfirmationRequests:

@@ -25,8 +25,8 @@ def interval_row(start: int, counts: dict[Outcome, int], version: int = 1, **cha
     return IntervalRow(series=make_series(**changes), start=start, version=version, counts=counts, **flags)  # type: ignore[arg-type]
 
 
-def test_availability_is_good_over_valid_and_says_what_it_rests_on() -> None:
-    """Throttles, recused and excluded attempts, calls and storage nodes are in no sum with the attempts."""
+def test_availability_is_good_over_valid_attempts_and_lists_its_basis() -> None:
+    """Throttles, untrusted and excluded attempts, calls and storage nodes are not added to the attempts."""
     rows = [
         interval_row(NOW, {Outcome.SUCCESS: 90, Outcome.TIMEOUT: 10, Outcome.THROTTLED: 5}),
         interval_row(NOW + 300, {Outcome.SUCCESS: 100}, version=2),
@@ -44,10 +44,9 @@ def test_availability_is_good_over_valid_and_says_what_it_rests_on() -> None:
     assert compute_availability(Totals.empty("tables"), NOW, NOW + 300) == []
 
 
-def test_totals_queries_are_read_strictly() -> None:
-    """Nothing wrong is silently ignored."""
-    asked = query.parse_totals({"kind": "tables", "start": "0", "end": "300", "table": "orders", "version": "2"})
-    assert asked == query.TotalsQuery("tables", 0.0, 300.0, 2, (("table", "orders"),))
+def test_invalid_totals_queries_are_rejected() -> None:
+    parsed = query.parse_totals({"kind": "tables", "start": "0", "end": "300", "table": "orders", "version": "2"})
+    assert parsed == query.TotalsQuery("tables", 0.0, 300.0, 2, (("table", "orders"),))
     for wrong, named in (
         ({"kind": "hosts", "start": "0", "end": "1"}, "kind"),
         ({"kind": "tables", "start": "0", "end": "1", "zone": "az1"}, "zone"),
@@ -59,8 +58,8 @@ def test_totals_queries_are_read_strictly() -> None:
             query.parse_totals(wrong)
 
 
-async def test_a_running_collector_tells_sums_and_availability(client: Client) -> None:
-    """Of the interval that is not sealed yet as well: version 0."""
+async def test_a_running_collector_serves_sums_and_availability(client: Client) -> None:
+    """An unsealed interval is included as version 0."""
     await client.post(make_batch())
     span = {"start": time.time() - 3600, "end": time.time() + 600}
     status, found = await client.get("/v1/availability", params={**span, "table": "canary"})
@@ -79,10 +78,10 @@ async def test_a_running_collector_tells_sums_and_availability(client: Client) -
     assert (await client.get("/v1/totals", params=span))[0] == 400
 
 
-async def test_an_exclusion_is_said_over_http_and_makes_a_version(
+async def test_an_exclusion_posted_over_http_creates_a_version(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:
-    """Who, when and why are kept; a wrong one is refused by name; without the token nobody says anything."""
+    """Its author, time and reason are kept. An invalid one is rejected by name, and the token is required."""
     token = tmp_path / "token"
     token.write_text("secret")
     start = int(time.time()) // 300 * 300 - 3000

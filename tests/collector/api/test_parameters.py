@@ -9,14 +9,14 @@ from fivenines_core.wire.observation import Vantage
 
 def test_a_full_interval_query_is_understood() -> None:
     """All parameters reach the ledger."""
-    asked = query.parse_intervals(
+    parsed = query.parse_intervals(
         {"start": "0", "end": "300", "vantage": "canary", "by": "zone,endpoint,operation", "version": "2"}
     )
-    assert asked == query.IntervalQuery(0.0, 300.0, Vantage.CANARY, ("zone", "endpoint"), 2)
+    assert parsed == query.IntervalQuery(0.0, 300.0, Vantage.CANARY, ("zone", "endpoint"), 2)
 
 
-def test_limits_are_kept_within_bounds() -> None:
-    """Too much is cut down, nothing at all is one."""
+def test_limits_are_clamped() -> None:
+    """A limit that is too large is reduced, and zero becomes one."""
     assert query.parse_feed({"limit": "999999", "wait": "1000"}) == query.FeedQuery(
         0, query.FEED_LIMIT_MAX, query.WAIT_SECONDS_MAX
     )

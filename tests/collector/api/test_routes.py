@@ -26,8 +26,7 @@ def metric(text: str, name: str) -> float:
     return next(float(line.split()[-1]) for line in text.splitlines() if line.startswith(name))
 
 
-async def test_a_batch_goes_in_once_and_comes_out_of_feed_and_ledger(client: Client) -> None:
-    """POST, repeat, feed, intervals, failures: one story."""
+async def test_a_batch_is_stored_once_and_appears_in_feed_and_ledger(client: Client) -> None:
     batch = make_batch(1, health=make_health(time.time()))
     assert await client.post(batch) == (200, {"status": "accepted"})
     assert await client.post(batch) == (200, {"status": "duplicate"})
@@ -42,7 +41,7 @@ async def test_a_batch_goes_in_once_and_comes_out_of_feed_and_ledger(client: Cli
 
 
 async def test_what_was_acknowledged_survives_a_restart(config_of: Configure) -> None:
-    """A second life knows the first one's batches, cursors and counts."""
+    """After the restart, the collector has the same batches, cursors and counts."""
     config = config_of()
     async with running(config) as client:
         await client.post(make_batch(1))
@@ -74,15 +73,15 @@ async def test_the_feed_can_be_read_in_pieces(client: Client) -> None:
     assert await client.get("/v1/feed?after=5&wait=0.05") == (200, [])
 
 
-async def test_a_reader_from_another_ledger_is_told(client: Client) -> None:
-    """A cursor that this feed has not reached is gone, with the oldest that can be had."""
+async def test_a_cursor_from_another_ledger_is_reported_as_gone(client: Client) -> None:
+    """The response names the oldest available cursor."""
     await client.post(make_batch(1))
     status, answer = await client.get("/v1/feed?after=99")
     assert (status, answer["error"], answer["oldest"]) == (410, "gone", 1)
 
 
-async def test_a_reader_that_was_away_too_long_is_told(config_of: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Entries past their retention are gone: 410 names the oldest that is kept, and reading goes on from there."""
+async def test_an_expired_cursor_gets_a_410(config_of: Configure, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It names the oldest entry that is kept, and reading continues from there."""
     monkeypatch.setattr(housekeeping, "ROUND_SECONDS", 0.05)
     async with running(config_of(feed_retention_seconds=0.1)) as client:
         for n in (1, 2, 3):
@@ -97,8 +96,8 @@ async def test_a_reader_that_was_away_too_long_is_told(config_of: Configure, mon
         assert (status, answer[-1]["cursor"]) == (200, 4)
 
 
-async def test_refusals_are_typed_and_counted(client: Client) -> None:
-    """Each refusal has its status, its word, a text that names the field, and a count; nothing enters the ledger."""
+async def test_rejections_are_typed_and_counted(client: Client) -> None:
+    """Each has a status, an error code and a text that names the field. Nothing enters the ledger."""
     good = codec.encode(make_batch(1))
     cases: list[tuple[bytes, int, str, str]] = [
         (b"{", 400, "malformed", "body"),
@@ -118,7 +117,7 @@ async def test_refusals_are_typed_and_counted(client: Client) -> None:
 
 
 async def test_ten_megabytes_are_refused_without_being_read(client: Client) -> None:
-    """413 comes when the length is told, and in a stream as soon as the limit is passed; the next batch is welcome."""
+    """The 413 comes at the declared length, or as soon as a stream passes the limit. The next batch is accepted."""
     status, answer = await client.post(b" " * 10_000_000)
     assert (status, answer["error"]) == (413, "oversized")
 
@@ -141,12 +140,12 @@ async def test_a_large_upload_that_expects_to_continue_is_not_invited(client: Cl
 
 
 async def test_compressed_bodies_are_refused(client: Client) -> None:
-    """Nothing is inflated on a stranger's word."""
+    """Untrusted input is never inflated."""
     status, answer = await client.post(b"\x1f\x8b", headers={"Content-Encoding": "gzip"})
     assert (status, answer["error"]) == (415, "unsupported_encoding")
 
 
-async def test_a_body_that_does_not_come_is_given_up(config_of: Configure) -> None:
+async def test_a_stalled_body_times_out(config_of: Configure) -> None:
     """A sender that stops in the middle gets 408 and does not hold a connection for ever."""
     async with running(config_of(request_seconds=0.2)) as client:
         reader, writer = await asyncio.open_connection(client.config.host, client.config.port)
@@ -156,7 +155,7 @@ async def test_a_body_that_does_not_come_is_given_up(config_of: Configure) -> No
 
 
 async def test_half_a_request_does_not_hold_a_connection(config_of: Configure) -> None:
-    """Who connects and does not get through its headers in time is disconnected."""
+    """A client that does not finish its headers in time is disconnected."""
     async with running(config_of(request_seconds=0.1)) as client:
         reader, writer = await asyncio.open_connection(client.config.host, client.config.port)
         writer.write(b"GET /ready HTTP/1.1\r\nHost:")
@@ -179,7 +178,7 @@ async def test_an_idle_connection_gives_way_to_a_new_one(config_of: Configure) -
 
 
 async def test_the_token_is_needed_where_one_is_configured(config_of: Configure, tmp_path: Path) -> None:
-    """Readers and writers show it; readiness and metrics need none."""
+    """Readers and writers must send it. Readiness and metrics need none."""
     (tmp_path / "token").write_text("s3cret\n")
     async with running(config_of(token_file=tmp_path / "token")) as client:
         assert (await client.post(make_batch(1)))[0] == 401
@@ -191,7 +190,7 @@ async def test_the_token_is_needed_where_one_is_configured(config_of: Configure,
 
 
 async def test_unknown_pages_and_wrong_parameters_are_named(client: Client) -> None:
-    """Errors are JSON with a word and a text."""
+    """Errors are JSON with a code and a text."""
     for path, status, word in [
         ("/nowhere", 404, "not_found"),
         ("/v1/batches", 405, "method_not_allowed"),

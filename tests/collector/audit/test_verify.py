@@ -1,4 +1,4 @@
-"""`ledger verify` proves a ledger whole; every kind of object, damaged or gone, is found and named."""
+"""`ledger verify` passes an intact ledger, and names every kind of damaged or missing object."""
 
 import shutil
 import sqlite3
@@ -56,8 +56,8 @@ def change(folder: Path, *statements: str, values: tuple[object, ...] = ()) -> N
 
 
 @pytest.mark.slow
-def test_a_whole_ledger_has_no_findings(folder: Path) -> None:
-    """And it was really looked at: files, manifests, versions, rows, senders."""
+def test_an_intact_ledger_has_no_findings(folder: Path) -> None:
+    """The counts show that files, manifests, versions, rows and senders were really checked."""
     audit = audit_of(folder)
     assert audit.findings == []
     assert all(audit.checked[what] > 0 for what in ("files", "manifests", "versions", "rows", "senders", "intervals"))
@@ -119,7 +119,7 @@ def test_a_damaged_changed_or_missing_manifest_is_named(folder: Path, pattern: s
 
 
 @pytest.mark.slow
-def test_a_manifest_made_anew_is_not_the_ledgers(folder: Path) -> None:
+def test_a_rewritten_manifest_is_detected(folder: Path) -> None:
     """A change that keeps its own digest right breaks the chain, and differs from what the ledger noted."""
     from collector.history import manifest
 
@@ -132,8 +132,8 @@ def test_a_manifest_made_anew_is_not_the_ledgers(folder: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_file_that_nobody_names_is_found(folder: Path) -> None:
-    """Whoever reads the folder by a pattern would count it."""
+def test_a_file_that_no_manifest_lists_is_found(folder: Path) -> None:
+    """A reader that globs the folder would count it."""
     path = _one(folder, FILES["intervals"])
     shutil.copy(path, path.with_name("07-stray-1.parquet"))
     assert [one.kind for one in audit_of(folder).findings] == ["unknown_file"]
@@ -180,7 +180,7 @@ def test_damaged_pages_of_the_file_are_found(folder: Path) -> None:
 
 
 def test_a_senders_batches_may_be_spread_over_collectors() -> None:
-    """Holes are holes of the union."""
+    """Only gaps in the union of all collectors count."""
     assert find_gaps([1, 2, 5]) == [(3, 4)]
     assert find_gaps([]) == []
     assert find_gaps_in_ranges([(1, 3), (6, 9), (4, 5)]) == []

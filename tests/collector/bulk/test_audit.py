@@ -1,4 +1,4 @@
-"""``fivenines ledger verify`` covers the counters' folder: whole, or the file and what is wrong with it."""
+"""``fivenines ledger verify`` checks the counters' folder, and names any damaged file."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -35,8 +35,8 @@ def audited(folder: Path) -> tuple[Audit, dict[tuple[str, str], list[tuple[int, 
     return audit, senders
 
 
-def test_a_whole_folder_has_no_findings(folder: Path, tmp_path: Path) -> None:
-    """All is looked at, batches behind the checkpoint among it; a torn tail is no finding, and a folder that is not there neither."""
+def test_an_intact_folder_has_no_findings(folder: Path, tmp_path: Path) -> None:
+    """Batches after the checkpoint are checked too. Neither a torn tail nor a missing folder is a finding."""
     audit, senders = audited(folder)
     assert audit.findings == []
     assert audit.checked == {"files": 6, "counter_records": 4, "counter_versions": 2, "counter_rows": 4}
@@ -60,7 +60,7 @@ def swap(folder: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("spoil", "kind"),
+    ("damage", "kind"),
     [
         (lambda folder: flip(min(folder.glob("log-*.bin"))), "damaged_file"),
         (lambda folder: flip(next(folder.glob("state-*.bin"))), "damaged_file"),
@@ -72,9 +72,8 @@ def swap(folder: Path) -> None:
         (lambda folder: (folder / "sealed" / "mine.parquet").write_bytes(b""), "unknown_file"),
     ],
 )
-def test_what_is_wrong_is_named(folder: Path, spoil: Callable[[Path], object], kind: str) -> None:
-    """Each kind of damage has its finding, with the file."""
-    spoil(folder)
+def test_each_kind_of_damage_is_named_with_its_file(folder: Path, damage: Callable[[Path], object], kind: str) -> None:
+    damage(folder)
     found = audited(folder)[0].findings
     assert kind in {one.kind for one in found}
     assert all(str(folder) in one.place for one in found)

@@ -35,9 +35,9 @@ def test_texts_come_back_as_they_were_written(texts: list[str | None]) -> None:
 
 
 @pytest.mark.slow
-def test_a_damaged_frame_is_refused_and_never_more() -> None:
-    """Twenty thousand mutations of good frames: taken, or refused for a named reason; never another error."""
-    dice = random.Random(5)
+def test_a_damaged_frame_is_accepted_or_rejected_with_a_reason() -> None:
+    """Twenty thousand mutations of good frames raise no other error."""
+    rng = random.Random(5)
     good = [
         counts("az1-a", 2, NOW, {"success": {0: 5, 2: 7}, "bucket_3": {1: 1}}),
         names("az1-a", range(8), endpoint="standard"),
@@ -46,10 +46,10 @@ def test_a_damaged_frame_is_refused_and_never_more() -> None:
     some.admit(admission.read(good[1]), good[1], at=NOW)
     refused = 0
     for _ in range(20_000):
-        body = bytearray(dice.choice(good))
-        for _ in range(dice.randint(1, 4)):
-            body[dice.randrange(len(body))] = dice.randrange(256)
-        body = body[: dice.randint(0, len(body))] if dice.random() < 0.2 else body
+        body = bytearray(rng.choice(good))
+        for _ in range(rng.randint(1, 4)):
+            body[rng.randrange(len(body))] = rng.randrange(256)
+        body = body[: rng.randint(0, len(body))] if rng.random() < 0.2 else body
         try:
             some.admit(admission.read(bytes(body)), bytes(body), at=NOW)
         except BulkRejectedError:
@@ -58,8 +58,8 @@ def test_a_damaged_frame_is_refused_and_never_more() -> None:
     assert len(some.dictionary) < 20_000
 
 
-def test_what_a_frame_claims_is_not_allocated() -> None:
-    """A short frame that tells of thousands of millions of values is refused for its length."""
+def test_a_frames_declared_size_is_not_allocated() -> None:
+    """A short frame that claims billions of values is rejected for its length."""
     body = counts("az1-a", 2, NOW, {"success": dict.fromkeys(range(100), 1)})
     large = body.replace(b"\xa5count\x64", b"\xa5count\x7f")
     assert large != body
@@ -67,8 +67,7 @@ def test_what_a_frame_claims_is_not_allocated() -> None:
         decode(large)
 
 
-def test_a_feed_is_frames_of_its_own_kind() -> None:
-    """A batch is no entry of a feed, and an entry is no batch."""
+def test_batch_frames_and_feed_frames_are_not_interchangeable() -> None:
     with pytest.raises(FrameError):
         list(decode_counter_feed(counts("az1-a", 1, NOW, {})))
     some = Admission()

@@ -41,7 +41,7 @@ actions = st.lists(
 
 
 class World:
-    """A store that is maltreated, and what it should hold."""
+    """A store that suffers faults, and what it should hold."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -110,7 +110,7 @@ class World:
         return self.store.finish_checkpoint(kept, feed_bytes=0)
 
     def disk_full(self) -> None:
-        """All was written and the fsync fails: nothing of it counts, and after mending the same batch is taken."""
+        """Fail the fsync after a complete write. Nothing counts, and the same batch is accepted afterwards."""
         self.sequence[HOSTS[0]] += 1
         places = {"success": {0: 7}}
         body = counts(HOSTS[0], self.sequence[HOSTS[0]], NOW, places)
@@ -161,7 +161,7 @@ def test_the_totals_are_those_of_a_plain_dictionary(story: list[tuple[Any, ...]]
 @pytest.mark.slow
 @settings(max_examples=30, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from(HOSTS), st.integers(0, 3), increments), max_size=8), st.randoms())
-def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], dice: Any) -> None:
+def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], rng: Any) -> None:
     """What one store takes in order and one by one, another takes shuffled, doubled and in groups: the totals are equal."""
     sequence: Counter[str] = Counter()
     bodies = []
@@ -169,7 +169,7 @@ def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], dic
         sequence[host] += 1
         bodies.append(counts(host, sequence[host], NOW - 300 * ago, places))
     doubled = bodies * 2
-    dice.shuffle(doubled)
+    rng.shuffle(doubled)
     with TemporaryDirectory() as one, TemporaryDirectory() as other:
         found = []
         for folder, groups in (
@@ -185,8 +185,8 @@ def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], dic
         assert found[0] == found[1]
 
 
-def test_numbers_are_each_senders_own(tmp_path: Path) -> None:
-    """The same number of two senders, and of two lives of one, may mean different series."""
+def test_series_numbers_are_local_to_each_sender(tmp_path: Path) -> None:
+    """The same number may mean different series for two senders, or for two runs of one."""
     store = open_store(tmp_path)
     store.apply([names("az1-a", range(4)), names("az1-a", range(4), boot="b2", shift=1)], at=NOW)
     store.apply(
@@ -208,7 +208,7 @@ def test_two_numbers_of_one_series_add_up(tmp_path: Path) -> None:
     store.close()
 
 
-def test_damage_is_told_and_a_torn_tail_is_cut(tmp_path: Path) -> None:
+def test_damage_is_reported_and_a_torn_tail_is_cut(tmp_path: Path) -> None:
     """A flipped byte in a record that was durable stops the start with the file's name; the same in the last group does not."""
     store = open_store(tmp_path)
     store.apply([names("az1-a", range(4))], at=NOW)
@@ -262,14 +262,14 @@ def test_a_sealed_interval_answers_like_an_open_one(tmp_path: Path) -> None:
             for row in reading.read_intervals(store, start, start + 1, "orders-1")
         ]
 
-    told = [("write", {Outcome.SUCCESS: 5}, 5), ("strong_read", {Outcome.SUCCESS: 1, Outcome.SERVER_FAULT: 2}, 0)]
-    assert rows() == [(0, *row) for row in told]
+    wanted = [("write", {Outcome.SUCCESS: 5}, 5), ("strong_read", {Outcome.SUCCESS: 1, Outcome.SERVER_FAULT: 2}, 0)]
+    assert rows() == [(0, *row) for row in wanted]
     first = store.seal(start, *store.begin_sealing(start))
     store.finish_sealing(first)
     before = first.path.read_bytes()
-    assert rows() == [(1, *row) for row in told]
+    assert rows() == [(1, *row) for row in wanted]
     store.apply([counts("az1-a", 2, NOW, {"success": {2: 1}})], at=NOW)
-    assert rows() == [(1, *row) for row in told]
+    assert rows() == [(1, *row) for row in wanted]
     store.finish_sealing(store.seal(start, *store.begin_sealing(start)))
     assert rows()[0] == (2, "write", {Outcome.SUCCESS: 6}, 5)
     assert first.path.read_bytes() == before

@@ -28,7 +28,7 @@ class Sender:
     def __init__(self, host: str, began: int) -> None:
         self.host = host
         self.began = began
-        self.dice = random.Random(host)
+        self.rng = random.Random(host)
         self.body = b""
         self.acknowledged = 0
         self.wanted: dict[int, Counter[Any]] = {}
@@ -36,16 +36,16 @@ class Sender:
     def make(self) -> None:
         """The next batch: of an interval long over, which is sealed as it comes, or of the current one."""
         number = self.acknowledged + 1
-        at = self.began - 300 * self.dice.randrange(3)
+        at = self.began - 300 * self.rng.randrange(3)
         places = {
-            "success": {n: self.dice.randrange(1, 1000) for n in self.dice.sample(range(SERIES), 200)},
-            "server_fault": dict.fromkeys(self.dice.sample(range(SERIES), 3), 1),
+            "success": {n: self.rng.randrange(1, 1000) for n in self.rng.sample(range(SERIES), 200)},
+            "server_fault": dict.fromkeys(self.rng.sample(range(SERIES), 3), 1),
         }
         self.wanted[number] = expected(self.host, at, places)
         self.body = counts(self.host, number, at, places)
 
     async def send(self, client: Client, stop: asyncio.Event) -> None:
-        """Until told to stop, or the collector is dead."""
+        """Send until stopped, or until the collector is dead."""
         with contextlib.suppress(aiohttp.ClientError, OSError):
             while not stop.is_set():
                 if self.acknowledged + 1 not in self.wanted:
@@ -67,15 +67,18 @@ class Sender:
 async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
     config_of: Callable[..., CollectorConfig],
 ) -> None:
-    """Four senders through four deaths, intervals being sealed meanwhile; then feed, open and sealed counts are compared with what was sent."""
+    """Four senders run through four kills while intervals are sealed.
+
+    Feed, open and sealed counts must match what was sent.
+    """
     config = config_of(seal_after_seconds=0)
-    dice, began = random.Random(9), int(time.time())
+    rng, began = random.Random(9), int(time.time())
     senders = [Sender(host, began) for host in HOSTS]
     for _ in range(4):
         async with process(config) as child, aiohttp.ClientSession() as session:
             client, stop = Client(config, session), asyncio.Event()
             sending = [asyncio.create_task(sender.send(client, stop)) for sender in senders]
-            await asyncio.sleep(dice.uniform(0.3, 2.5))
+            await asyncio.sleep(rng.uniform(0.3, 2.5))
             child.kill()
             await asyncio.gather(*sending)
     async with process(config), aiohttp.ClientSession() as session:

@@ -50,8 +50,7 @@ steps = st.lists(
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(steps)
-def test_through_lost_answers_and_forgetful_collectors_each_count_arrives_once(story: list[Any]) -> None:
-    """Whatever the connection does, in the end the collector has exactly what was counted."""
+def test_each_count_arrives_once_despite_lost_responses_and_collector_restarts(story: list[Any]) -> None:
     wanted: Counter[tuple[str, str]] = Counter()
     with TemporaryDirectory() as folder:
         store, outgoing = open_store(Path(folder)), Outgoing("lb-7", "az1", "b")
@@ -82,8 +81,8 @@ def test_through_lost_answers_and_forgetful_collectors_each_count_arrives_once(s
         store.close()
 
 
-def test_what_does_not_fit_any_more_is_given_up_and_told(tmp_path: Path) -> None:
-    """The oldest batches lose their counts but not their numbers; the collector knows how much is missing, and has no hole."""
+def test_counts_that_no_longer_fit_are_dropped_and_reported(tmp_path: Path) -> None:
+    """The oldest batches lose their counts but keep their numbers, so the collector knows what is missing."""
     store, outgoing = open_store(tmp_path), Outgoing("lb-7", "az1", "b", kept_bytes_max=3000)
     for second in range(20):
         for n in range(50):
@@ -100,7 +99,7 @@ def test_what_does_not_fit_any_more_is_given_up_and_told(tmp_path: Path) -> None
     store.close()
 
 
-def test_what_is_refused_for_good_does_not_stop_the_rest(tmp_path: Path) -> None:
+def test_a_permanently_rejected_batch_does_not_block_the_rest(tmp_path: Path) -> None:
     """A batch from the future is refused; its number is used up by an empty one that says what is missing."""
     store, outgoing = open_store(tmp_path), Outgoing("lb-7", "az1", "b")
     for at in (NOW + 100_000, NOW):

@@ -52,12 +52,11 @@ def now() -> int:
     return int(time.time())
 
 
-async def test_counters_go_in_once_and_come_out_of_feed_and_intervals(client: Client) -> None:
-    """Unknown, registered, accepted, duplicate; then feed, dictionary, intervals and senders: one story."""
+async def test_counters_are_stored_once_and_appear_in_feed_and_intervals(client: Client) -> None:
     at = now()
     body = counts(HOST, 1, at, {"success": {0: 5, 3: 7}, "timeout": {3: 1}})
-    status, told = await post(client, body)
-    assert (status, told["error"], told["unknown"], told["ranges"]) == (409, "unknown_series", 2, [[0, 0], [3, 3]])
+    status, reply = await post(client, body)
+    assert (status, reply["error"], reply["unknown"], reply["ranges"]) == (409, "unknown_series", 2, [[0, 0], [3, 3]])
     assert await post(client, names(HOST, range(4))) == (200, {"status": "registered", "added": 4})
     assert await post(client, names(HOST, range(4))) == (200, {"status": "registered", "added": 0})
     assert await post(client, body) == (200, {"status": "accepted"})
@@ -112,16 +111,15 @@ REFUSALS: dict[BulkRejectionReason, tuple[int, Callable[[], bytes]]] = {
 
 
 @pytest.mark.parametrize("reason", REFUSALS)
-async def test_each_refusal_has_a_reason_a_count_and_no_effect(
+async def test_each_rejection_has_a_reason_a_count_and_no_effect(
     config_of: Configure, reason: BulkRejectionReason
 ) -> None:
-    """What is not taken is answered with its reason, counted under it, and changes nothing."""
     status, body = REFUSALS[reason]
     async with running(config_of(counters_series_max=50)) as client:
         await post(client, names(HOST, range(4)))
         await post(client, counts(HOST, 1, now(), {"success": {0: 1}}))
-        got, told = await post(client, body())
-        assert (got, told["error"]) == (status, reason.value)
+        got, reply = await post(client, body())
+        assert (got, reply["error"]) == (status, reason.value)
         assert await metric(client, f'collector_counters_refused_total{{reason="{reason.value}"}}') == 1
         assert await metric(client, "collector_counters_series") == 4
         assert await metric(client, "collector_counters_samples_total") == 1
@@ -129,13 +127,12 @@ async def test_each_refusal_has_a_reason_a_count_and_no_effect(
 
 async def test_a_body_too_large_is_refused_before_it_is_read(client: Client) -> None:
     """413, counted, by its announced length."""
-    status, told = await post(client, bytes(MAX_BODY_BYTES + 1))
-    assert (status, told["error"]) == (413, "oversized")
+    status, reply = await post(client, bytes(MAX_BODY_BYTES + 1))
+    assert (status, reply["error"]) == (413, "oversized")
     assert await metric(client, 'collector_counters_refused_total{reason="oversized"}') == 1
 
 
-async def test_nobody_without_the_token_writes_or_reads(config_of: Configure, tmp_path: Path) -> None:
-    """401 for counters, feed and intervals; with the token all is well."""
+async def test_reading_and_writing_need_the_token(config_of: Configure, tmp_path: Path) -> None:
     (tmp_path / "token").write_text("secret")
     async with running(config_of(token_file=tmp_path / "token")) as client:
         assert (await post(client, names(HOST, range(4))))[0] == 401
@@ -145,25 +142,24 @@ async def test_nobody_without_the_token_writes_or_reads(config_of: Configure, tm
         assert (await post(client, names(HOST, range(4)), headers=shown))[0] == 200
 
 
-async def test_unknown_numbers_are_told_in_pieces(client: Client) -> None:
-    """However many there are, an answer names a hundred ranges: the next answer names the next."""
-    status, told = await post(client, counts(HOST, 1, now(), {"success": dict.fromkeys(range(0, 20_000, 2), 1)}))
-    assert (status, told["unknown"], len(told["ranges"]), told["ranges"][-1]) == (409, 10_000, 100, [198, 198])
+async def test_unknown_numbers_are_reported_a_hundred_ranges_at_a_time(client: Client) -> None:
+    status, reply = await post(client, counts(HOST, 1, now(), {"success": dict.fromkeys(range(0, 20_000, 2), 1)}))
+    assert (status, reply["unknown"], len(reply["ranges"]), reply["ranges"][-1]) == (409, 10_000, 100, [198, 198])
 
 
-async def test_what_cannot_be_asked_is_said(client: Client) -> None:
+async def test_an_invalid_query_names_its_parameter(client: Client) -> None:
     """No table, more than a day, an unknown parameter: 400 with the parameter's name."""
     for query, name in (
         ("start=0&end=1", "table"),
         ("start=0&end=90000&table=x", "end"),
         ("start=0&end=1&table=x&by=z", "by"),
     ):
-        status, told = await client.get(f"/v1/counters/intervals?{query}")
-        assert (status, told["error"], told["detail"].split(":")[0]) == (400, "bad_query", name)
+        status, reply = await client.get(f"/v1/counters/intervals?{query}")
+        assert (status, reply["error"], reply["detail"].split(":")[0]) == (400, "bad_query", name)
 
 
-async def test_a_hole_in_the_numbers_is_shown(client: Client) -> None:
-    """A batch that never came, and increments that its sender gave up, are told by the sender's page and the metrics."""
+async def test_a_gap_in_the_numbers_is_shown(client: Client) -> None:
+    """The sender's page and the metrics show a missing batch, and increments that the sender dropped."""
     await post(client, names(HOST, range(4)))
     await post(client, counts(HOST, 1, now(), {"success": {0: 1}}))
     await post(client, counts(HOST, 3, now(), {"success": {0: 1}}, dropped=17))
@@ -182,15 +178,15 @@ async def test_a_waiting_reader_is_woken_and_a_foreign_cursor_is_gone(client: Cl
         _, data = await waiting
     assert [entry.cursor for entry, _ in decode_counter_feed(data)] == [1]
     assert await frames(client, "/v1/counters/feed?after=1") == (204, b"")
-    status, told = await client.get("/v1/counters/feed?after=99")
-    assert (status, told["oldest"]) == (410, 1)
+    status, reply = await client.get("/v1/counters/feed?after=99")
+    assert (status, reply["oldest"]) == (410, 1)
 
 
 @pytest.mark.slow
-async def test_an_interval_that_is_over_is_sealed_beside_the_requests(
+async def test_a_finished_interval_is_sealed_while_requests_are_served(
     config_of: Configure, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Sealed within seconds as version 1, then late counts as version 2; a restart tells the same."""
+    """It becomes version 1 within seconds, and late counts make version 2. A restart changes neither."""
     monkeypatch.setattr(writer, "RESEAL_SECONDS", 0.0)
     config = config_of(seal_after_seconds=0)
     start = interval_of(time.time()) - 600
@@ -216,14 +212,14 @@ async def test_an_interval_that_is_over_is_sealed_beside_the_requests(
         assert [entry.cursor for entry, _ in decode_counter_feed(data)] == [1, 2]
 
 
-async def test_a_full_disk_is_told_and_nothing_of_it_counts(client: Client) -> None:
+async def test_a_full_disk_is_reported_and_the_batch_is_not_counted(client: Client) -> None:
     """503 while the disk is full, with a metric; the same batch is taken afterwards, once."""
     await post(client, names(HOST, range(4)))
     body = counts(HOST, 1, now(), {"success": {0: 5}})
     with patch("collector.bulk.log.sync_data", side_effect=OSError(28, "no space")):
         for _ in range(2):
-            status, told = await post(client, body)
-            assert (status, told["error"]) == (503, "storage_unavailable")
+            status, reply = await post(client, body)
+            assert (status, reply["error"]) == (503, "storage_unavailable")
         assert await metric(client, "collector_counters_writable") == 0
     assert await post(client, body) == (200, {"status": "accepted"})
     assert await post(client, body) == (200, {"status": "duplicate"})
@@ -281,7 +277,6 @@ async def test_counters_that_are_damaged_stop_the_start_with_their_file(config_o
 
 
 async def test_a_collector_without_counters_makes_no_folder(config_of: Configure) -> None:
-    """Who sends no counters pays nothing for them."""
     config = config_of()
     async with running(config) as client:
         await client.get("/metrics")

@@ -51,6 +51,6 @@ def test_a_pattern_that_python_would_read_differently_is_refused() -> None:
 @pytest.mark.parametrize(
     "text", ["rate(shop_requests_total[5m])", "shop requests", "", '{code="5"}', "shop_requests_total[5m]"]
 )
-def test_what_is_no_counters_name_is_refused_with_an_example(text: str) -> None:
+def test_an_invalid_counter_name_is_rejected_with_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="write shop_requests_total, or"):
         parse_selector(text)

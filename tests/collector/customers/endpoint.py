@@ -32,16 +32,16 @@ OUTCOMES = {
 
 
 class Endpoint:
-    """Does to each request what the next word of ``plan`` says, round and round; counts by table and outcome."""
+    """Treats each request as the next entry of ``plan`` says, in a cycle, and counts by table and outcome."""
 
     def __init__(self, plan: tuple[str, ...]) -> None:
         self._plan = plan
-        self._asked = 0
+        self._requests = 0
         self.attempts: dict[str, Counter[str]] = {}
         self.port = 0
 
     async def serve(self, started: threading.Event, stop: asyncio.Event) -> None:
-        """Listen until told to stop."""
+        """Listen until stopped."""
         server = await asyncio.start_server(self._talk, "127.0.0.1", 0)
         self.port = server.sockets[0].getsockname()[1]
         started.set()
@@ -56,8 +56,8 @@ class Endpoint:
                 if "expect: 100-continue" in head:
                     writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
                 body = json.loads(await reader.readexactly(length))
-                what = self._plan[self._asked % len(self._plan)]
-                self._asked += 1
+                what = self._plan[self._requests % len(self._plan)]
+                self._requests += 1
                 self.attempts.setdefault(body.get("TableName", ""), Counter())[OUTCOMES[what]] += 1
                 if what == "hang":
                     await reader.read()  # until the client has had enough
@@ -71,7 +71,7 @@ class Endpoint:
                 headers = (
                     f"HTTP/1.1 {status} X\r\nContent-Type: application/x-amz-json-1.0\r\nContent-Length: {len(data)}"
                 )
-                writer.write(f"{headers}\r\nx-amzn-RequestId: r-{self._asked}\r\n\r\n".encode() + data)
+                writer.write(f"{headers}\r\nx-amzn-RequestId: r-{self._requests}\r\n\r\n".encode() + data)
         writer.close()
 
 

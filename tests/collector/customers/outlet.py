@@ -28,7 +28,7 @@ class Outlet:
         self.taken.append((customer, zone, readings, unobserved))
 
     async def note(self, points: tuple[LastPoint, ...]) -> None:
-        """As the real one; nobody asks for them."""
+        """Accept a note like the real one, and ignore it."""
 
     @property
     def total(self) -> int:
@@ -37,5 +37,5 @@ class Outlet:
 
     @property
     def unobserved(self) -> int:
-        """All that was told as not heard."""
-        return sum(missing.count for _, _, _, told in self.taken for missing in told)
+        """The number of events reported as unobserved."""
+        return sum(missing.count for _, _, _, gaps in self.taken for missing in gaps)

@@ -76,7 +76,7 @@ def read(datagram: bytes) -> csm.SdkEvent:
     return csm.parse_event(datagram, at=1_000_000_000.0, services=SERVICES)
 
 
-def test_an_attempt_becomes_its_outcome() -> None:
+def test_an_attempt_event_gives_its_outcome() -> None:
     """Operation, outcome, latency and request id of an attempt are understood; keys are not read."""
     found = read(event(XAmznRequestId="R1"))
     assert (found.operation, found.outcome, found.bucket) == (OperationClass.WRITE, Outcome.SUCCESS, 2)
@@ -100,13 +100,12 @@ def test_an_attempt_becomes_its_outcome() -> None:
         ({"HttpStatusCode": None, "SdkException": "NoCredentialsError"}, Outcome.CUSTOMER_FAULT),
     ],
 )
-def test_what_came_back_decides_the_outcome(changes: dict[str, Any], outcome: Outcome) -> None:
-    """Each kind of failure is told from the others."""
+def test_each_kind_of_response_has_its_own_outcome(changes: dict[str, Any], outcome: Outcome) -> None:
     assert read(event(**changes)).outcome is outcome
 
 
-def test_a_call_is_another_level() -> None:
-    """A call is its last attempt's outcome, at the level of calls."""
+def test_a_call_has_the_outcome_of_its_last_attempt() -> None:
+    """It is counted at the level of calls."""
     found = read(event(Type="ApiCall", FinalHttpStatusCode=200, Latency=70, AttemptCount=3, HttpStatusCode=None))
     assert (found.level, found.outcome, found.latency_ms) == (Level.CALL, Outcome.SUCCESS, 70)
 
@@ -127,7 +126,7 @@ def test_a_call_is_another_level() -> None:
         (event(Timestamp=1e300), IgnoreReason.FROM_THE_FUTURE),
     ],
 )
-def test_what_does_not_count_has_a_reason(datagram: bytes, reason: IgnoreReason) -> None:
+def test_ignored_events_have_a_reason(datagram: bytes, reason: IgnoreReason) -> None:
     """Malformed, foreign and untimely events are ignored, each for its reason."""
     with pytest.raises(IgnoredError) as caught:
         read(datagram)

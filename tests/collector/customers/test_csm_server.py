@@ -50,8 +50,8 @@ async def listening(server: CsmServer) -> AsyncIterator[int]:
 
 
 def event(client_id: str = "shop/orders", status: int = 200) -> bytes:
-    told = {"Version": 1, "ClientId": client_id, "Type": "ApiCallAttempt", "Service": "DynamoDB", "Api": "PutItem"}
-    return json.dumps({**told, "Timestamp": int(time.time() * 1000), "HttpStatusCode": status}).encode()
+    reported = {"Version": 1, "ClientId": client_id, "Type": "ApiCallAttempt", "Service": "DynamoDB", "Api": "PutItem"}
+    return json.dumps({**reported, "Timestamp": int(time.time() * 1000), "HttpStatusCode": status}).encode()
 
 
 def send(port: int, datagram: bytes, times: int) -> None:
@@ -61,7 +61,7 @@ def send(port: int, datagram: bytes, times: int) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux says how many datagrams it dropped")
-async def test_what_the_kernel_drops_is_told_as_unobserved() -> None:
+async def test_kernel_drops_are_reported_as_unobserved() -> None:
     """Counted and dropped events together are all that were sent."""
     outlet = Outlet()
     async with listening(server_of(outlet, csm_buffer_bytes=8192)) as port:
@@ -69,12 +69,12 @@ async def test_what_the_kernel_drops_is_told_as_unobserved() -> None:
         await asyncio.sleep(1.5)
     assert outlet.unobserved > 0
     assert outlet.total + outlet.unobserved == 500
-    assert {missing.reason for _, _, _, told in outlet.taken for missing in told} == {"csm_dropped"}
+    assert {missing.reason for _, _, _, reported in outlet.taken for missing in reported} == {"csm_dropped"}
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux says how many datagrams it dropped")
 async def test_drops_are_in_the_ledger(config_of: Callable[..., CollectorConfig]) -> None:
-    """What the ledger counted and what it calls unobserved add up to what was sent; the feed calls it a customer's word."""
+    """Counted and unobserved events add up to what was sent, and the feed attributes them to the customer."""
     port = free_port()
     sent = 400
     async with running(config_of(customers=CustomersConfig(csm_port=port, csm_buffer_bytes=8192))) as client:
@@ -97,7 +97,7 @@ async def test_drops_are_in_the_ledger(config_of: Callable[..., CollectorConfig]
 
 
 async def test_counts_wait_while_the_ledger_cannot_be_written() -> None:
-    """Nothing is lost and nothing told twice when a write fails and succeeds later."""
+    """Nothing is lost or counted twice when a write fails and later succeeds."""
     outlet = Outlet()
     outlet.is_broken = True
     async with listening(server_of(outlet)) as port:
@@ -109,8 +109,9 @@ async def test_counts_wait_while_the_ledger_cannot_be_written() -> None:
     assert outlet.total == 25
 
 
-async def test_what_waits_for_too_long_is_given_up_and_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Beyond the bound the oldest counts go, and come back as unobserved."""
+async def test_counts_that_wait_too_long_are_dropped_and_reported_as_unobserved(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(csm_server, "PENDING_MAX", 2)
     monkeypatch.setattr(csm_server, "FLUSH_SECONDS", 0.05)
     outlet = Outlet()
@@ -142,10 +143,9 @@ async def test_customers_and_failures_are_bounded() -> None:
     assert kept == MAX_FAILURE_DETAILS
 
 
-async def test_a_taken_port_is_said_and_harms_nothing_else(
+async def test_a_taken_port_is_reported_and_the_collector_keeps_running(
     config_of: Callable[..., CollectorConfig], caplog: pytest.LogCaptureFixture
 ) -> None:
-    """A collector whose CSM port is taken says so and goes on."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
         taken.bind(("127.0.0.1", 0))
         port = taken.getsockname()[1]
@@ -188,20 +188,22 @@ def test_the_directory_follows_the_configuration() -> None:
 
 @pytest.mark.slow
 @given(st.binary(max_size=400) | st.dictionaries(st.text(max_size=12), st.none() | st.integers() | st.text(max_size=20)).map(
-    lambda told: json.dumps({"Version": 1, "Type": "ApiCall", "Service": "DynamoDB", "Timestamp": 1e12, **told}).encode()
+    lambda reported: json.dumps({"Version": 1, "Type": "ApiCall", "Service": "DynamoDB", "Timestamp": 1e12, **reported}).encode()
 ))  # fmt: skip
 def test_any_datagram_is_an_event_or_ignored_for_a_reason(datagram: bytes) -> None:
-    """No datagram makes the decoder fail in another way than it says."""
+    """The decoder raises only its documented error."""
     with contextlib.suppress(IgnoredError):
         csm.parse_event(datagram, at=1e9, services=frozenset({"DynamoDB"}))
 
 
-def test_time_in_which_nobody_listened_is_unobserved_for_those_who_go_on() -> None:
-    """One for each interval that it touches, told once; not for who had stopped before, or comes later."""
-    heard = LastActivity(until=3_010.0, customers={"shop": 3_009.0, "stopped": 2_000.0, "late": 3_000.0})
-    unheard = DowntimeReporter(heard, 3_700.0, late_seconds=86_400.0)
-    told = unheard.pop_unobserved("shop", 3_701.0)
-    assert [(one.at, one.count, one.reason) for one in told] == [(at, 1, "csm_away") for at in (3_010, 3_300, 3_600)]
+def test_downtime_of_the_listener_is_unobserved_for_customers_that_continue() -> None:
+    """Each affected interval is reported once, but not for customers that stopped earlier or began later."""
+    activity = LastActivity(until=3_010.0, customers={"shop": 3_009.0, "stopped": 2_000.0, "late": 3_000.0})
+    unheard = DowntimeReporter(activity, 3_700.0, late_seconds=86_400.0)
+    reported = unheard.pop_unobserved("shop", 3_701.0)
+    assert [(one.at, one.count, one.reason) for one in reported] == [
+        (at, 1, "csm_away") for at in (3_010, 3_300, 3_600)
+    ]
     assert (
         unheard.pop_unobserved("shop", 3_702.0)
         == unheard.pop_unobserved("stopped", 3_702.0)
@@ -210,22 +212,24 @@ def test_time_in_which_nobody_listened_is_unobserved_for_those_who_go_on() -> No
     )
     assert unheard.pop_unobserved("late", 4_100.0) == ()
     unheard.requeue("shop")
-    assert unheard.pop_unobserved("shop", 3_703.0) == told
+    assert unheard.pop_unobserved("shop", 3_703.0) == reported
     assert DowntimeReporter(LastActivity(), 3_700.0, late_seconds=86_400.0).pop_unobserved("shop", 3_701.0) == ()
 
 
-async def test_a_collector_that_was_away_says_for_whom(config_of: Callable[..., CollectorConfig]) -> None:
-    """The first counts of a customer after a restart bring what nobody heard."""
+async def test_a_restarted_collector_reports_the_gap_for_each_customer(
+    config_of: Callable[..., CollectorConfig],
+) -> None:
+    """It does so with the customer's first counts."""
     port = free_port()
     config = config_of(customers=CustomersConfig(csm_port=port))
-    for life in range(2):
+    for _run in range(2):
         async with running(config) as client:
             await asyncio.sleep(0.1)
             send(port, event(), 3)
             async with asyncio.timeout(15):
-                while sum(sum(row.counts.values()) for row in await client.rows(vantage="customer")) < 3 * (life + 1):
+                while sum(sum(row.counts.values()) for row in await client.rows(vantage="customer")) < 3 * (_run + 1):
                     await asyncio.sleep(0.1)
             _, missing = await client.get(f"/v1/unobserved?start={time.time() - 600}&end={time.time() + 600}")
         assert {(one["host"], one["endpoint"], one["reason"]) for one in missing} == (
-            {("shop", "csm", "csm_away")} if life else set()
+            {("shop", "csm", "csm_away")} if _run else set()
         )

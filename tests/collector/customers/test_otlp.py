@@ -35,7 +35,7 @@ def temporality(request: pytest.FixtureRequest) -> AggregationTemporality:
 
 
 class Program:
-    """A program that is instrumented with the OpenTelemetry SDK; it exports when it is told to."""
+    """A program that is instrumented with the OpenTelemetry SDK, and exports on demand."""
 
     def __init__(self, client: Client, temporality: AggregationTemporality, compression: Compression) -> None:
         exporter = OTLPMetricExporter(
@@ -64,14 +64,14 @@ async def test_the_sdks_metrics_are_counted_once(
     async with running(config_of()) as client:
         program = Program(client, temporality, compression)
         for _ in range(3):
-            said = {"table": "orders", "operation": "write"}
-            program.attempts.add(5, {**said, "outcome": "success"})
-            program.attempts.add(1, {**said, "outcome": "server_fault"})
-            asked = {**DYNAMODB, "rpc.method": "GetItem", "aws.dynamodb.table_names": ["sessions"]}
+            attributes = {"table": "orders", "operation": "write"}
+            program.attempts.add(5, {**attributes, "outcome": "success"})
+            program.attempts.add(1, {**attributes, "outcome": "server_fault"})
+            labels = {**DYNAMODB, "rpc.method": "GetItem", "aws.dynamodb.table_names": ["sessions"]}
             for duration in (4.0, 40.0, 400.0):
-                program.calls.record(duration, asked)
-            program.calls.record(9.0, {**asked, "error.type": "ProvisionedThroughputExceededException"})
-            program.calls.record(2000.0, {**asked, "error.type": "botocore.exceptions.ReadTimeoutError"})
+                program.calls.record(duration, labels)
+            program.calls.record(9.0, {**labels, "error.type": "ProvisionedThroughputExceededException"})
+            program.calls.record(2000.0, {**labels, "error.type": "botocore.exceptions.ReadTimeoutError"})
             program.requests.record(0.004, {"server.address": "elsewhere.example", "http.response.status_code": 500})
             await program.export()
             await asyncio.sleep(0.01)
@@ -95,8 +95,9 @@ async def post(client: Client, body: bytes, kind: str = JSON, **headers: str) ->
         return answer.status, await answer.read()
 
 
-async def test_repeats_resets_and_restarts(config_of: Callable[..., CollectorConfig]) -> None:
-    """A point that is sent again counts once; after a restart of the program its counter counts from nought."""
+async def test_a_repeated_point_counts_once_and_a_restart_counts_from_zero(
+    config_of: Callable[..., CollectorConfig],
+) -> None:
     now = time.time()
     async with running(config_of()) as client:
         bodies = [
@@ -118,7 +119,7 @@ async def test_repeats_resets_and_restarts(config_of: Callable[..., CollectorCon
     assert hosts == {"unnamed", "other-program"}
 
 
-async def test_a_collector_that_starts_again_counts_from_where_its_ledger_ends(
+async def test_a_restarted_collector_counts_from_where_its_ledger_ends(
     config_of: Callable[..., CollectorConfig],
 ) -> None:
     """What grew while the collector was away is counted once; what was counted before is a repeat, deltas among it."""
@@ -144,7 +145,7 @@ async def test_a_collector_that_starts_again_counts_from_where_its_ledger_ends(
     assert 'collector_customers_points_total{protocol="otlp",result="repeated"} 2.0' in metrics
 
 
-async def test_what_is_not_taken_is_said(config_of: Callable[..., CollectorConfig]) -> None:
+async def test_rejected_requests_get_a_status_and_a_reason(config_of: Callable[..., CollectorConfig]) -> None:
     """Malformed, inflated and foreign requests get a status and a reason; untimely points are a partial success."""
     bomb = gzip.compress(b"\0" * (40 * 1024 * 1024))
     async with running(config_of()) as client:
@@ -166,8 +167,8 @@ async def test_what_is_not_taken_is_said(config_of: Callable[..., CollectorConfi
     assert 'collector_customers_refused_total{protocol="otlp",reason="malformed"} 3.0' in metrics
 
 
-async def test_requests_that_ended_nobody_knows_how_are_unobserved(config_of: Callable[..., CollectorConfig]) -> None:
-    """An outcome that is no word of ours makes no figure better: its requests are told as unobserved, for their customer."""
+async def test_requests_with_an_unknown_outcome_are_unobserved(config_of: Callable[..., CollectorConfig]) -> None:
+    """They are reported for their customer, and improve no figure."""
     now = time.time()
     body = a_request(10, start=now - 20, at=now - 10, delta=True, **{"service.name": "shop"})
     async with running(config_of()) as client:
@@ -177,8 +178,8 @@ async def test_requests_that_ended_nobody_knows_how_are_unobserved(config_of: Ca
     assert [(one["host"], one["reason"], one["count"]) for one in unobserved] == [("shop", "unknown_outcome", 10)]
 
 
-def test_a_point_may_say_that_it_has_no_value() -> None:
-    """The flag, no value at all, and what is no count are the same in both encodings; none of them spoils its request."""
+def test_a_point_may_have_no_value() -> None:
+    """The flag, a missing value and an invalid count behave alike in both encodings, and do not spoil the request."""
     from google.protobuf.json_format import MessageToJson
     from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 
@@ -198,7 +199,7 @@ def test_a_point_may_say_that_it_has_no_value() -> None:
         ]
 
 
-def test_what_an_instrumentation_tells_under_two_names_counts_once() -> None:
+def test_a_metric_sent_under_two_names_counts_once() -> None:
     """In a migration it sends old and new names side by side; another library's requests are its own."""
 
     def metric(name: str, scope: str) -> otlp.OtlpMetric:
@@ -210,8 +211,7 @@ def test_what_an_instrumentation_tells_under_two_names_counts_once() -> None:
     assert otlp.duplicate_metrics([old, others]) == []
 
 
-async def test_without_the_token_nobody_writes(config_of: Callable[..., CollectorConfig], tmp_path: Any) -> None:
-    """The metric receivers are behind the collector's token."""
+async def test_writing_metrics_needs_the_token(config_of: Callable[..., CollectorConfig], tmp_path: Any) -> None:
     (tmp_path / "token").write_text("secret")
     async with running(config_of(token_file=tmp_path / "token")) as client:
         assert (await post(client, b"{}"))[0] == 401
@@ -220,7 +220,7 @@ async def test_without_the_token_nobody_writes(config_of: Callable[..., Collecto
 
 @given(st.binary(max_size=300))
 def test_any_bytes_are_metrics_or_refused(body: bytes) -> None:
-    """No body makes the decoders fail in another way than they say."""
+    """The decoders raise only their documented errors."""
     for read in (
         lambda: payloads.read_otlp(body, PROTOBUF, "identity"),
         lambda: payloads.read_otlp(body, JSON, "identity"),
@@ -254,8 +254,8 @@ def test_a_damaged_request_is_refused_or_read() -> None:
             payloads.read_otlp(body, PROTOBUF, "identity")
 
 
-def test_the_partial_success_is_what_the_protocol_says() -> None:
-    """Our answer is read by the official message as we meant it."""
+def test_a_partial_success_follows_the_protocol() -> None:
+    """The official message class reads our response as intended."""
     from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceResponse
 
     answer = ExportMetricsServiceResponse.FromString(otlp_protobuf.encode_response(300, "why"))

@@ -33,7 +33,7 @@ CUSTOMERS = CustomersConfig(
 
 
 class Program:
-    """An instrumented program: its page, and its own count over all its lives."""
+    """An instrumented program: its page, and its own count across restarts."""
 
     def __init__(self) -> None:
         self.total: Counter[str] = Counter()
@@ -42,7 +42,7 @@ class Program:
         self.is_up = True
 
     def restart(self) -> None:
-        """A new life: all counters begin at nought."""
+        """Restart, with all counters at zero."""
         self.counters: Counter[str] = Counter()
         self.started = time.time()
 
@@ -73,7 +73,7 @@ class Program:
 
 @pytest.mark.peer("prometheus")
 @pytest.mark.slow
-async def test_a_real_prometheus_brings_what_the_program_counted(
+async def test_a_real_prometheus_delivers_what_the_program_counted(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:
     """Over growth, new labels, a restart of the program and a gap in its scrapes the ledger has the program's own count."""
@@ -176,8 +176,8 @@ async def test_other_senders_streams_are_not_taken_for_new(config_of: Callable[.
 
 
 @pytest.mark.parametrize("path", ["/v1/write", "/v1/otlp/v1/metrics"])
-async def test_a_body_that_is_too_slow_is_asked_for_again(config_of: Callable[..., CollectorConfig], path: str) -> None:
-    """503: senders of metrics throw away what is answered with another 4xx than 429."""
+async def test_a_body_that_is_too_slow_gets_a_503(config_of: Callable[..., CollectorConfig], path: str) -> None:
+    """Senders retry that, whereas they drop data after any 4xx but 429."""
     async with running(config_of(request_seconds=0.2)) as client:
         reader, writer = await asyncio.open_connection("127.0.0.1", client.config.port)
         head = (

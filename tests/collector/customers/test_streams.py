@@ -12,14 +12,14 @@ from collector.ingest.submission import LastPoint
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.observation import Outcome
 
-BORN = 1_800_000_000
+STARTED_AT = 1_800_000_000
 """When the collector begins, in seconds."""
 MONTH, DAY, HOUR, MINUTE = 30 * 86400, 86400, 3600, 60
 RESOURCE = {"service.name": "shop"}
 
 
-def streams(known: Iterable[LastPoint] = (), *, born: int = BORN) -> StreamTracker:
-    return StreamTracker(1000, born_ns=born * 10**9, known=sorted(known, key=lambda one: one.at_ns))
+def streams(known: Iterable[LastPoint] = (), *, started_at: int = STARTED_AT) -> StreamTracker:
+    return StreamTracker(1000, born_ns=started_at * 10**9, known=sorted(known, key=lambda one: one.at_ns))
 
 
 def exported(
@@ -32,8 +32,8 @@ def exported(
     temporality: int = CUMULATIVE,
     **attributes: str | int,
 ) -> int | str:
-    """What one point of a program's OpenTelemetry counter adds; ``start`` and ``at``: seconds after the collector's birth."""
-    times = {"start_ns": int((BORN + start) * 10**9), "at_ns": int((BORN + at) * 10**9)}
+    """Return what one point of an OpenTelemetry counter adds. ``start`` and ``at`` count from the collector's start."""
+    times = {"start_ns": int((STARTED_AT + start) * 10**9), "at_ns": int((STARTED_AT + at) * 10**9)}
     point = DataPoint(attributes=attributes, values=(value,), **times)
     metric = OtlpMetric(
         resource=RESOURCE, scope=scope, name="fivenines.customer.calls", temporality=temporality, points=(point,)
@@ -42,8 +42,8 @@ def exported(
     return grown if isinstance(grown, str) else grown[0]
 
 
-def test_replicas_under_one_name_are_counted_each_by_itself() -> None:
-    """Their starts tell them apart: one that is late brings no past along, and one that is new or restarted counts from nought."""
+def test_replicas_under_one_name_are_counted_separately() -> None:
+    """Their start times distinguish them. A late one adds no history, and a new or restarted one counts from zero."""
     memory = streams()
     assert exported(memory, 1000, start=-MONTH, at=1) == "baseline"
     assert exported(memory, 1003, start=-MONTH, at=61) == 3
@@ -70,18 +70,18 @@ def test_libraries_that_count_under_the_same_name_are_two_streams() -> None:
     assert exported(memory, 22, start=-DAY, at=61, scope="httpx") == 2
 
 
-def test_a_programs_first_failure_counts_also_after_the_collector_was_started_again() -> None:
-    """A stream that was not there when its program was first heard began at nought, however old the program is."""
+def test_a_programs_first_failure_counts_after_a_collector_restart() -> None:
+    """A stream that was absent when its program first reported began at zero, however old the program is."""
     memory, kept = streams(), list[LastPoint]()
     assert exported(memory, 1000, start=-MONTH, at=1, outcome="success") == "baseline"
     assert exported(memory, 1, start=-MONTH, at=61, outcome="timeout") == 1
     kept += memory.unwritten
-    again = streams(kept, born=BORN + 70)
+    again = streams(kept, started_at=STARTED_AT + 70)
     assert exported(again, 2, start=-MONTH, at=75, outcome="server_fault") == 2
 
 
-def test_what_has_been_quiet_for_days_is_not_counted_again_after_a_restart() -> None:
-    """The ledger forgets silent streams after a day, so that one which is told but does not grow has to be written all the same."""
+def test_a_stream_that_was_idle_for_days_is_not_counted_again_after_a_restart() -> None:
+    """The ledger forgets silent streams after a day, so one that reports without growing must still be written."""
     memory, ledger = streams(), dict[bytes, LastPoint]()
     assert exported(memory, 5, start=-MONTH, at=1, outcome="timeout") == "baseline"
     for at in range(1, 3 * DAY, 10 * MINUTE):
@@ -89,13 +89,13 @@ def test_what_has_been_quiet_for_days_is_not_counted_again_after_a_restart() -> 
         exported(memory, 5, start=-MONTH, at=at + 1, outcome="timeout")
         ledger |= {one.stream: one for one in memory.unwritten}
         memory.unwritten.clear()
-    kept = [one for one in ledger.values() if one.at_ns > (BORN + 2 * DAY) * 10**9]
-    again = streams(kept, born=BORN + 3 * DAY)
+    kept = [one for one in ledger.values() if one.at_ns > (STARTED_AT + 2 * DAY) * 10**9]
+    again = streams(kept, started_at=STARTED_AT + 3 * DAY)
     assert exported(again, 5, start=-MONTH, at=3 * DAY + 9, outcome="timeout") == 0
 
 
-def test_an_attribute_that_is_added_to_all_streams_brings_no_past_along() -> None:
-    """Whoever adds ``team`` to a program's metrics renames its streams; nothing has happened."""
+def test_an_attribute_added_to_all_streams_adds_no_history() -> None:
+    """Adding ``team`` to a program's metrics only renames its streams."""
     memory = streams()
     assert exported(memory, 1000, start=-MONTH, at=1, outcome="success") == "baseline"
     assert exported(memory, 1009, start=-MONTH, at=HOUR, outcome="success", team="red") == "baseline"
@@ -103,10 +103,13 @@ def test_an_attribute_that_is_added_to_all_streams_brings_no_past_along() -> Non
 
 
 def test_programs_that_started_while_the_collector_was_away_are_counted_from_their_start() -> None:
-    """Away for an hour, nothing is lost; away for a week, a week's past is not told as the present."""
+    """After an hour's absence nothing is lost. After a week's, that week is not counted as the present."""
     memory = streams()
     exported(memory, 1000, start=-MONTH, at=1)
-    hour, week = streams(memory.unwritten, born=BORN + HOUR), streams(memory.unwritten, born=BORN + 7 * DAY)
+    hour, week = (
+        streams(memory.unwritten, started_at=STARTED_AT + HOUR),
+        streams(memory.unwritten, started_at=STARTED_AT + 7 * DAY),
+    )
     assert exported(hour, 70, start=MINUTE, at=HOUR + 5) == 70
     assert exported(hour, 1100, start=-MONTH, at=HOUR + 5) == 100
     assert exported(week, 70_000, start=MINUTE, at=7 * DAY + 5) == "baseline"
@@ -122,12 +125,12 @@ def test_a_sequence_that_is_resumed_at_an_unknown_start_is_a_baseline() -> None:
 
 
 def test_deltas_and_totals_of_one_name_are_two_streams() -> None:
-    """A program that is set up anew goes from the one to the other; neither is subtracted from the other."""
+    """A reconfigured program may switch from one to the other, and neither is subtracted from the other."""
     memory = streams()
     assert exported(memory, 5, start=0, at=1, temporality=DELTA) == 5
-    assert exported(memory, 1005, start=-BORN, at=2) == "baseline"
+    assert exported(memory, 1005, start=-STARTED_AT, at=2) == "baseline"
     assert exported(memory, 7, start=1, at=3, temporality=DELTA) == 7
-    assert exported(memory, 1012, start=-BORN, at=4) == 7
+    assert exported(memory, 1012, start=-STARTED_AT, at=4) == 7
 
 
 def test_buckets_that_do_not_add_up_to_their_count_are_no_latencies() -> None:
@@ -162,20 +165,20 @@ TARGET = {"job": "shop", "instance": "10.0.0.1:9000"}
 
 
 def scraped(memory: StreamTracker, rules: CounterMapper, value: float, at: float, **labels: str) -> int | str:
-    """What one sample of a program's counter adds; ``at``: seconds after the collector's birth."""
+    """Return what one sample of a program's counter adds. ``at`` counts from the collector's start."""
     named = {"__name__": "orders_total", "outcome": "success", **TARGET, **labels}
-    point = rules.to_stream_point(named, RemoteSample(int((BORN + at) * 1000), value))
+    point = rules.to_stream_point(named, RemoteSample(int((STARTED_AT + at) * 1000), value))
     grown = point if isinstance(point, str) else memory.apply(point)
     return grown if isinstance(grown, str) else grown[0]
 
 
 def started(rules: CounterMapper, start: float, **labels: str) -> None:
-    """A program says when it began."""
-    rules.learn({"__name__": START, **TARGET, **labels}, (RemoteSample(0, BORN + start),))
+    """Report a program's start time."""
+    rules.learn({"__name__": START, **TARGET, **labels}, (RemoteSample(0, STARTED_AT + start),))
 
 
-def test_of_a_pair_that_tells_the_same_one_is_followed() -> None:
-    """The other one's older view of a counter is no reset; it takes over when the first is silent, and nothing is lost."""
+def test_only_one_server_of_a_redundant_pair_is_followed() -> None:
+    """The other's older value is no reset. It takes over when the first is silent, and nothing is lost."""
     memory, rules = streams(), CounterMapper(RULES)
     one, other = {"prometheus_replica": "a"}, {"prometheus_replica": "b"}
     assert scraped(memory, rules, 1000, 0, **one) == "baseline"
@@ -188,17 +191,17 @@ def test_of_a_pair_that_tells_the_same_one_is_followed() -> None:
     assert scraped(memory, rules, 1070, 90.5, **other) == 10
 
 
-def test_a_pair_is_counted_once_also_when_the_collector_starts_again() -> None:
-    """Nobody remembers who was followed: whoever comes first waits until nobody's older view can be taken for a reset."""
+def test_a_pair_is_counted_once_after_a_collector_restart() -> None:
+    """The choice of server is not stored, so the first to report waits until an older value cannot look like a reset."""
     memory, rules = streams(), CounterMapper(RULES)
     scraped(memory, rules, 1000, 0, __replica__="a")
-    again = streams(memory.unwritten, born=BORN + 5)
+    again = streams(memory.unwritten, started_at=STARTED_AT + 5)
     assert scraped(again, rules, 999, 0.5, __replica__="b") == "repeated"
     assert scraped(again, rules, 1050, 60.5, __replica__="b") == 50
 
 
 def test_programs_of_two_clusters_may_have_the_same_job_and_address() -> None:
-    """When the one starts again, the other's counter is not taken for new; and neither vouches for the other's past."""
+    """When one restarts, the other's counter is not taken for new, and neither serves as the other's baseline."""
     memory, rules = streams(), CounterMapper(RULES)
     started(rules, -DAY, cluster="a")
     assert scraped(memory, rules, 500, 1, cluster="a") == "baseline"
@@ -209,8 +212,8 @@ def test_programs_of_two_clusters_may_have_the_same_job_and_address() -> None:
     assert scraped(memory, rules, 501, HOUR + 30, cluster="a") == 1
 
 
-def test_a_label_that_prometheus_adds_to_everything_brings_no_past_along() -> None:
-    """An external label renames all series; a new outcome of a program that is known counts from nought."""
+def test_a_label_that_prometheus_adds_to_everything_adds_no_history() -> None:
+    """An external label renames all series. A new outcome of a known program counts from zero."""
     for knows_start in (False, True):
         memory, rules = streams(), CounterMapper(RULES)
         for region in ({}, {"region": "eu"}):
@@ -222,8 +225,8 @@ def test_a_label_that_prometheus_adds_to_everything_brings_no_past_along() -> No
             assert scraped(memory, rules, 3, 10 * MINUTE + after, outcome="timeout", **region) == 3
 
 
-def test_a_counter_that_falls_a_little_brings_no_past_along() -> None:
-    """A sum over programs is rounded, or loses one of them; after a restart a counter is near nought, and counts."""
+def test_a_counter_that_falls_slightly_adds_no_history() -> None:
+    """A sum over programs may be rounded or lose one. A restarted counter is near zero, and counts."""
     memory, rules = streams(), CounterMapper(RULES)
     assert scraped(memory, rules, 2.0**60, 0) == "baseline"
     assert scraped(memory, rules, 2.0**60 - 256, 15) == "repeated"
@@ -238,8 +241,8 @@ def test_a_counter_that_falls_a_little_brings_no_past_along() -> None:
     assert scraped(memory, rules, 2, 151, outcome="timeout") == 1
 
 
-def test_a_gauge_is_no_counter() -> None:
-    """Prometheus says so once a minute; from then on nothing is made of its ups and downs."""
+def test_a_gauge_is_not_counted() -> None:
+    """Prometheus sends its type once a minute, and its changes are ignored from then on."""
     memory, rules = streams(), CounterMapper(RULES)
     assert scraped(memory, rules, 5, 0) == "baseline"
     metadata = field(3, b"\x08\x02" + field(2, b"orders_total")) + field(3, b"\x08\x01" + field(2, b"others_total"))
@@ -270,8 +273,11 @@ def outcome(attributes: Mapping[str, str | int]) -> Outcome | None:
     return meaning.outcome
 
 
-def test_an_errors_name_is_read_as_every_language_writes_it() -> None:
-    """Packages, modules and namespaces are left away, and a status may be text; what cannot be read is neither good nor bad."""
+def test_an_errors_name_is_read_in_any_languages_spelling() -> None:
+    """Packages, modules and namespaces are dropped, and a status may be text.
+
+    An unreadable name is neither good nor bad.
+    """
     condition, status = "ConditionalCheckFailedException", "http.response.status_code"
     for name in (
         f"aws.sdk.model.{condition}",

@@ -4,7 +4,7 @@ from collector.api.totals_page import TotalsCollector
 from tests.cfa.shell_world import entry
 
 
-def test_outcomes_that_have_not_come_are_zero() -> None:
+def test_outcomes_that_have_not_occurred_are_zero() -> None:
     """After one success, its cell shows every outcome, the others with 0."""
     page = TotalsCollector()
     page.totals.add_readings(entry(1).readings, recused=False)

@@ -23,9 +23,9 @@ from tests.collector.outage import (
     page,
     receiver_config,
     send_batches,
-    until_told,
+    until_sent,
 )
-from tests.collector.receivers import FakeReceiver, Held, Taken, fake
+from tests.collector.receivers import FakeReceiver, Held, ReceivedRequest, fake
 from tests.collector.samples import make_batch, running
 
 ATTEMPTS = "canary_probe_attempts_total"
@@ -35,41 +35,41 @@ def attempts(held: Held) -> Held:
     return {labels: points for labels, points in held.items() if dict(labels)["__name__"] == ATTEMPTS}
 
 
-async def test_a_request_is_what_the_protocol_asks_for(tmp_path: Path) -> None:
+async def test_a_request_follows_the_protocol(tmp_path: Path) -> None:
     """Headers, snappy blocks, sorted labels, times in order, a zero before the first value, buckets."""
     async with fake() as receiver:
         config = collector_config(tmp_path, receiver_config(receiver.url, labels={"region": "eu", "zone": "ignored"}))
         async with running(config) as client:
             await client.post(make_batch(1))
-            await until_told(client)
+            await until_sent(client)
     headers = receiver.seen[0].headers
     assert headers["Content-Type"] == "application/x-protobuf"
     assert headers["Content-Encoding"] == "snappy"
     assert headers["X-Prometheus-Remote-Write-Version"] == "0.1.0"
-    told = {
+    actual = {
         (dict(labels)["__name__"], dict(labels).get("outcome") or dict(labels).get("le")): (dict(labels), points)
         for labels, points in receiver.held().items()
     }
-    labels, points = told[ATTEMPTS, "success"]
+    labels, points = actual[ATTEMPTS, "success"]
     assert [value for _, value in points] == [0, 2]
     assert points[1][0] - points[0][0] == 500
     assert labels["region"] == "eu"
     assert labels["zone"] == "az1"
     assert (labels["endpoint"], labels["operation"], labels["connection"]) == ("standard", "write", "fresh")
     assert (labels["vantage"], labels["table"], labels["recused"]) == ("canary", "canary", "false")
-    assert told["canary_probe_duration_seconds_bucket", "0.001"][1][-1][1] == 0
-    assert told["canary_probe_duration_seconds_bucket", "0.002"][1][-1][1] == 1
-    assert told["canary_probe_duration_seconds_bucket", "+Inf"][1][-1][1] == 2
+    assert actual["canary_probe_duration_seconds_bucket", "0.001"][1][-1][1] == 0
+    assert actual["canary_probe_duration_seconds_bucket", "0.002"][1][-1][1] == 1
+    assert actual["canary_probe_duration_seconds_bucket", "+Inf"][1][-1][1] == 2
 
 
-async def test_what_can_be_tried_again_is_and_nothing_is_lost(tmp_path: Path) -> None:
+async def test_temporary_failures_are_retried_and_nothing_is_lost(tmp_path: Path) -> None:
     """503, 429, 401, a redirect and 500 delay; every sample arrives once."""
     trouble = ((503, {}), (429, {}), (401, {}), (308, {"Location": "/elsewhere"}), (500, {}))
     async with fake(*trouble) as receiver:
         config = collector_config(tmp_path, receiver_config(receiver.url))
         async with running(config) as client:
             await send_batches(client, seconds=1.5)
-            await until_told(client)
+            await until_sent(client)
             assert receiver.statuses[:5] == [503, 429, 401, 308, 500]
             check_held(attempts(receiver.held()), await feed(client))
             text = await page(client)
@@ -78,21 +78,20 @@ async def test_what_can_be_tried_again_is_and_nothing_is_lost(tmp_path: Path) ->
 
 
 async def test_retry_after_is_honoured(tmp_path: Path) -> None:
-    """A receiver that asks for a second's rest has it."""
     async with fake((429, {"Retry-After": "1"})) as receiver:
         config = collector_config(tmp_path, receiver_config(receiver.url, shards=1, first_wait_seconds=0.01))
         async with running(config) as client:
             await client.post(make_batch(1))
-            await until_told(client)
+            await until_sent(client)
     assert receiver.at[1] - receiver.at[0] >= 1.0
 
 
-async def test_what_is_refused_for_good_is_dropped_and_counted_and_costs_nothing_else(tmp_path: Path) -> None:
-    """400 on the samples of one time: tried time by time, those are dropped, all others are held."""
+async def test_permanently_rejected_samples_are_dropped_and_counted_without_affecting_others(tmp_path: Path) -> None:
+    """After a 400, each timestamp is sent alone, and only the rejected one is dropped."""
     async with fake() as receiver:
         refused_at: list[int] = []
 
-        def decide(taken: Taken) -> int:
+        def decide(taken: ReceivedRequest) -> int:
             times = {at for points in taken.series.values() for at, _ in points}
             if not refused_at and len(times) > 2:
                 refused_at.append(max(times))
@@ -106,7 +105,7 @@ async def test_what_is_refused_for_good_is_dropped_and_counted_and_costs_nothing
                 await client.post(make_batch(sequence))
                 await asyncio.sleep(0.25)  # the next step, however busy the machine is
             receiver.decide = decide
-            await until_told(client)
+            await until_sent(client)
             text = await page(client)
     refused = figure(text, 'collector_remote_write_samples_total{receiver="peer",result="refused"}')
     assert refused > 0
@@ -118,7 +117,7 @@ async def test_what_is_refused_for_good_is_dropped_and_counted_and_costs_nothing
     )
 
 
-async def test_a_collector_that_starts_again_goes_on_where_it_was(tmp_path: Path) -> None:
+async def test_a_restarted_collector_continues_where_it_stopped(tmp_path: Path) -> None:
     """Stopped with the receiver away, started again: totals go on growing, no sample is lost, none comes twice."""
     async with fake() as receiver:
         receiver_there = receiver_config(receiver.url)
@@ -129,14 +128,14 @@ async def test_a_collector_that_starts_again_goes_on_where_it_was(tmp_path: Path
         receiver.decide = None
         async with running(collector_config(tmp_path, receiver_there)) as client:
             await send_batches(client, seconds=1, first=following)
-            await until_told(client)
+            await until_sent(client)
             check_held(attempts(receiver.held()), await feed(client))
 
 
-async def test_a_death_between_sending_and_noting_repeats_the_same_samples(
+async def test_a_crash_between_sending_and_recording_repeats_the_same_samples(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The intention is on disk before the sending: what is sent again is byte for byte what was sent."""
+    """The intent is on disk before sending, so the repeat is identical."""
     async with fake() as receiver:
         config = receiver_config(receiver.url, samples_per_request=100_000)
 
@@ -154,7 +153,7 @@ async def test_a_death_between_sending_and_noting_repeats_the_same_samples(
         receiver.decide = _prometheus_like(receiver)
         async with running(collector_config(tmp_path, config)) as client:
             await send_batches(client, seconds=1, first=following)
-            await until_told(client)
+            await until_sent(client)
             text = await page(client)
             held = {labels: sorted(set(points)) for labels, points in attempts(receiver.held()).items()}
             check_held(held, await feed(client))
@@ -163,10 +162,10 @@ async def test_a_death_between_sending_and_noting_repeats_the_same_samples(
     assert figure(text, 'collector_remote_write_samples_total{receiver="peer",result="repeated"}') > 0
 
 
-def _prometheus_like(receiver: FakeReceiver) -> Callable[[Taken], int]:
+def _prometheus_like(receiver: FakeReceiver) -> Callable[[ReceivedRequest], int]:
     """400 for a request with any sample older than the newest that is held, as Prometheus answers."""
 
-    def decide(taken: Taken) -> int:
+    def decide(taken: ReceivedRequest) -> int:
         held = receiver.held()
         late = any(points[0][0] < held[labels][-1][0] for labels, points in taken.series.items() if held.get(labels))
         return 400 if late else 204
@@ -174,13 +173,13 @@ def _prometheus_like(receiver: FakeReceiver) -> Callable[[Taken], int]:
     return decide
 
 
-async def test_what_the_feed_has_forgotten_is_a_counted_gap(tmp_path: Path) -> None:
-    """A receiver that was away longer than the feed is kept misses entries, is told so, and goes on."""
+async def test_expired_feed_entries_are_a_counted_gap(tmp_path: Path) -> None:
+    """A receiver that was away for longer than the feed's retention misses entries, and export continues."""
     async with fake() as receiver:
         config = collector_config(tmp_path, receiver_config(receiver.url))
         async with running(config) as client:
             await client.post(make_batch(1))
-            await until_told(client)
+            await until_sent(client)
         without = config.model_copy(update={"remote_write": ()})
         async with running(without) as client:
             for n in range(2, 6):
@@ -189,7 +188,7 @@ async def test_what_the_feed_has_forgotten_is_a_counted_gap(tmp_path: Path) -> N
             database.execute("DELETE FROM feed WHERE cursor < 5")
         async with running(config) as client:
             await client.post(make_batch(6))
-            await until_told(client, newest=6)
+            await until_sent(client, newest=6)
             text = await page(client)
     assert figure(text, "collector_remote_write_gaps_total") == 1
     assert figure(text, "collector_remote_write_gap_entries_total") == 3
@@ -205,7 +204,7 @@ async def test_two_collectors_never_send_the_same_series(tmp_path: Path) -> None
         for folder, config in (("one", alike), ("two", alike), ("one", alike), ("three", named)):
             async with running(collector_config(tmp_path / folder, config)) as client:
                 await client.post(make_batch(len(receiver.seen) + 1))
-                await until_told(client)
+                await until_sent(client)
     series = [frozenset(taken.series) for taken in receiver.seen]
     names = {dict(labels)["collector"] for labels in frozenset[tuple[tuple[str, str], ...]]().union(*series)}
     assert len(names) == 3
@@ -219,7 +218,7 @@ async def test_a_collector_that_stops_ends_its_series(tmp_path: Path) -> None:
         config = collector_config(tmp_path, receiver_config(receiver.url))
         async with running(config) as client:
             await client.post(make_batch(1))
-            await until_told(client)
+            await until_sent(client)
         assert receiver.ended() == set(receiver.held())
         async with running(config) as client:
             receiver.decide = lambda _taken: 503
@@ -230,22 +229,21 @@ async def test_a_collector_that_stops_ends_its_series(tmp_path: Path) -> None:
         assert not receiver.ended() & set(receiver.seen[-1].series)
 
 
-async def test_each_receiver_is_by_itself(tmp_path: Path) -> None:
-    """One that never answers well does not delay the other."""
-    async with fake() as well, fake() as ill:
-        ill.decide = lambda _taken: 503
-        receivers = (receiver_config(well.url), receiver_config(ill.url, name="ill"))
+async def test_a_failing_receiver_does_not_delay_another(tmp_path: Path) -> None:
+    async with fake() as healthy, fake() as failing:
+        failing.decide = lambda _taken: 503
+        receivers = (receiver_config(healthy.url), receiver_config(failing.url, name="ill"))
         async with running(collector_config(tmp_path, *receivers)) as client:
             await send_batches(client, seconds=1)
             async with asyncio.timeout(10):
                 while 'behind_entries{receiver="peer"} 0.0' not in await page(client):
                     await asyncio.sleep(0.1)
-            check_held(attempts(well.held()), await feed(client))
+            check_held(attempts(healthy.held()), await feed(client))
             assert 'behind_entries{receiver="ill"} 0.0' not in await page(client)
 
 
 async def test_credentials_come_from_files_and_may_change(tmp_path: Path) -> None:
-    """A bearer token is read anew for each request; user name and password are sent as Basic."""
+    """A bearer token is read for each request. A user name and password are sent as Basic."""
     token, password = tmp_path / "token", tmp_path / "password"
     token.write_text("old\n")
     password.write_text("secret\n")
@@ -260,7 +258,7 @@ async def test_credentials_come_from_files_and_may_change(tmp_path: Path) -> Non
             while not one.seen:
                 await asyncio.sleep(0.05)
             token.write_text("new\n")
-            await until_told(client)
+            await until_sent(client)
     assert one.seen[0].headers["Authorization"] == "Bearer old"
     assert other.seen[0].headers["Authorization"] == "Basic " + base64.b64encode(b"u:secret").decode()
 
@@ -291,23 +289,23 @@ def test_a_receiver_that_cannot_work_is_refused_when_the_configuration_is_read(w
     lag=st.integers(0, 6000),
     more=st.booleans(),
 )
-def test_frames_cover_the_feed_in_order_and_leave_only_what_is_not_over(
+def test_frames_cover_the_feed_in_order_up_to_the_unfinished_step(
     gaps: list[int], step: int, lag: int, *, more: bool
 ) -> None:
     """Cursors and times grow, times are on the grid and not before their entries, nothing complete is left behind."""
-    at, heard = 1_000_000, []
+    at, received = 1_000_000, []
     for n, gap in enumerate(gaps, start=1):
         at += gap
-        heard.append(EntryArrival(n, at))
+        received.append(EntryArrival(n, at))
     before = Frame(0, 0)
-    frames = plan_frames(before, heard, now_ms=at + lag, step_ms=step, more=more)
+    frames = plan_frames(before, received, now_ms=at + lag, step_ms=step, more=more)
     for one, following in zip((before, *frames), frames, strict=False):
         assert following.at_ms > one.at_ms
         assert following.at_ms % step == 0
         assert following.at_ms <= at + lag
-    told = [max([one.received_ms for one in heard if one.cursor <= frame.cursor], default=0) for frame in frames]
-    assert all(frame.at_ms >= newest for frame, newest in zip(frames, told, strict=True))
-    left = [one for one in heard if one.cursor > (frames[-1].cursor if frames else 0)]
+    actual = [max([one.received_ms for one in received if one.cursor <= frame.cursor], default=0) for frame in frames]
+    assert all(frame.at_ms >= newest for frame, newest in zip(frames, actual, strict=True))
+    left = [one for one in received if one.cursor > (frames[-1].cursor if frames else 0)]
     if not more:
         assert all(-(-one.received_ms // step) * step > at + lag - step for one in left)
 
@@ -320,12 +318,12 @@ def test_frames_cover_the_feed_in_order_and_leave_only_what_is_not_over(
         (503, SendResult.AGAIN), (None, SendResult.AGAIN),
     ],
 )  # fmt: skip
-def test_every_answer_has_one_meaning(status: int | None, meaning: SendResult) -> None:
+def test_every_response_status_has_one_meaning(status: int | None, meaning: SendResult) -> None:
     assert classify_status(status) is meaning
 
 
 @given(attempt=st.integers(1, 10_000), jitter=st.floats(0, 1, exclude_max=True))
-def test_waiting_grows_to_its_limit_and_is_spread(attempt: int, jitter: float) -> None:
+def test_backoff_grows_to_its_limit_with_jitter(attempt: int, jitter: float) -> None:
     """Between half and all of the exponential step, never more than the longest, never less than the receiver asks."""
     waits = wait_seconds(attempt, first=0.1, longest=10.0, jitter=jitter)
     assert min(10.0, 0.1 * 2.0 ** min(attempt - 1, 30)) / 2 <= waits <= 10.0

@@ -70,7 +70,7 @@ WARNING = make_failure(1, endpoint="blog", table="blog", operation=CHECK, outcom
         {"unobserved": (unobserved("blog"), *OWN_BATCH.unobserved, unobserved("home", WRITE))},
     ],
 )
-def test_exactly_what_was_not_given_is_dropped(given, changes):
+def test_exactly_the_results_of_unassigned_checks_are_dropped(given, changes):
     assert not names_not_given(read_outline(codec.encode(OWN_BATCH)), given)
     body = codec.encode(msgspec.structs.replace(OWN_BATCH, **changes))
     assert names_not_given(read_outline(body), given)

@@ -37,12 +37,12 @@ def test_a_removal_wins_even_if_its_clock_is_behind():
 
 
 @pytest.mark.parametrize("name", ["", "a b", "../a", "-a", "a,b", "zürich", "a\n", "x" * 41, "AZ1"])
-def test_unusable_names(name):
+def test_unusable_names_are_rejected(name):
     assert name_problem(name, ["az1"])
 
 
 @pytest.mark.parametrize("name", ["az1", "eu-west-1a", "Frankfurt", "dc_2.rack4", "a-canary"])
-def test_usable_names(name):
+def test_usable_names_are_accepted(name):
     assert name_problem(name, ["az1", "a"]) is None
 
 
@@ -91,7 +91,7 @@ def test_the_last_registry_stays_in_use_while_its_file_is_damaged(tmp_path):
         ("mon.example:8443", "mon.example"),
     ],
 )
-def test_listen_addresses(text, host):
+def test_listen_addresses_are_parsed(text, host):
     assert ListenAddress.parse(text) == (host, 8443) == GatewayConfig(listen=text).address
 
 
@@ -104,6 +104,6 @@ def test_listen_addresses(text, host):
         {"certificate_file": "a.pem"},
     ],
 )
-def test_unusable_settings(settings):
+def test_unusable_settings_are_rejected(settings):
     with pytest.raises(ValidationError):
         GatewayConfig(**settings)

@@ -69,7 +69,7 @@ async def test_a_batch_is_stored_once_and_only_the_collector_rejects_one(centre,
         make_batch(health=make_health(1, host="az1-canary-2")),
     ],
 )
-def test_anything_of_another_sender_is_foreign(batch):
+def test_results_of_another_sender_are_rejected_as_foreign(batch):
     assert foreign_part(read_outline(codec.encode(batch)), "az1", ["az1", "az2", "az1-canary"])
 
 
@@ -205,7 +205,7 @@ async def test_a_response_that_is_no_verdict_leaves_the_batch_in_doubt(tmp_path)
     assert statuses == []
 
 
-async def test_a_body_is_not_awaited_from_a_stranger_or_if_too_long(tmp_path):
+async def test_a_body_is_not_awaited_without_a_token_or_if_too_long(tmp_path):
     async with Centre(tmp_path, f"http://127.0.0.1:{free_port()}", tls=False, url="mon.example").running() as centre:
         for secret, length, status in (("wrong", 100, b"401"), (centre.add("az1"), 5_000_000, b"413")):
             reader, writer = await asyncio.open_connection("127.0.0.1", centre.port)

@@ -37,11 +37,11 @@ SERIES: list[Series] = [
 ] + [make_series("shop", zone="", vantage=Vantage.CUSTOMER, table="orders", level=Level.CALL)]  # fmt: skip
 
 
-def rows_of_interval(dice: random.Random, share: float = 0.8) -> dict[RowKey, CountVector]:
+def rows_of_interval(rng: random.Random, share: float = 0.8) -> dict[RowKey, CountVector]:
     return {
-        (number, dice.choice((0, 0, 0, 1, 2))): tuple(dice.randint(0, 50) for _ in range(WIDTH))
+        (number, rng.choice((0, 0, 0, 1, 2))): tuple(rng.randint(0, 50) for _ in range(WIDTH))
         for number in range(1, len(SERIES) + 1)
-        if dice.random() < share
+        if rng.random() < share
     }
 
 
@@ -49,7 +49,7 @@ def sealed(start: int, version: int, rows: dict[RowKey, CountVector]) -> SealedT
     return SealedTable(start, version, start + 900.0, "first" if version == 1 else "late", columns.rows_to_table(rows))
 
 
-class Written:
+class GrowingHistory:
     """A history that grows hour by hour, of one ledger."""
 
     def __init__(self, root: Path | str, ledger: str = "abc123", **options: str) -> None:
@@ -86,9 +86,9 @@ class Written:
         self.history.add(manifest)
         return manifest
 
-    def hours(self, starts: Iterable[int], dice: random.Random) -> dict[int, dict[RowKey, CountVector]]:
+    def hours(self, starts: Iterable[int], rng: random.Random) -> dict[int, dict[RowKey, CountVector]]:
         """Seals these intervals with random rows, hour by hour; what was sealed."""
-        found = {start: rows_of_interval(dice) for start in starts}
+        found = {start: rows_of_interval(rng) for start in starts}
         for hour in sorted({hour_of(start) for start in found}):
             self.hour([sealed(s, 1, rows) for s, rows in found.items() if hour_of(s) == hour])
         return found

@@ -21,13 +21,13 @@ from collector.ledger import columns
 from collector.ledger.arrow_arrays import split_dictionary_column
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals
-from tests.collector.history.history_samples import DAY, SERIES, Written, rows_of_interval, sealed
-from tests.collector.history.totals import expected, said
+from tests.collector.history.history_samples import DAY, SERIES, GrowingHistory, rows_of_interval, sealed
+from tests.collector.history.totals import expected, sums_of
 
 
 def test_an_interval_comes_back_as_it_was_sealed(tmp_path: Path) -> None:
     """All dimensions, flags, counts and latency buckets, zone "" and endpoint None included."""
-    written = Written(tmp_path)
+    written = GrowingHistory(tmp_path)
     rows = rows_of_interval(random.Random(1), share=1)
     written.hour([sealed(DAY + 300, 1, rows)])
     history = History(open_store(str(tmp_path)))
@@ -39,46 +39,46 @@ def test_an_interval_comes_back_as_it_was_sealed(tmp_path: Path) -> None:
 
 def test_readers_take_the_newest_version_or_what_was_known_then(tmp_path: Path) -> None:
     """A late version is a file beside the old one; version 1 can still be asked for, in every roll-up."""
-    dice = random.Random(2)
-    written = Written(tmp_path)
-    first = written.hours(range(DAY, DAY + 3600, 300), dice)
-    late = rows_of_interval(dice, share=1)
+    rng = random.Random(2)
+    written = GrowingHistory(tmp_path)
+    first = written.hours(range(DAY, DAY + 3600, 300), rng)
+    late = rows_of_interval(rng, share=1)
     written.hour([sealed(DAY + 600, 2, late)])
     files = [path for path in written.store.list("intervals") if "zone=az1" in path]
     assert [path.rsplit("/", 1)[1] for path in files] == ["00-abc123-1.parquet", "00-abc123-2.parquet"]
     for kind in layout.ROLLUPS:
         then = {start: (1, rows) for start, rows in first.items()}
         now = {**then, DAY + 600: (2, late)}
-        assert said(written.history.totals(kind, DAY, DAY + 3600)) == expected(kind, now)
-        assert said(written.history.totals(kind, DAY, DAY + 3600, version=1)) == expected(kind, then)
+        assert sums_of(written.history.totals(kind, DAY, DAY + 3600)) == expected(kind, now)
+        assert sums_of(written.history.totals(kind, DAY, DAY + 3600, version=1)) == expected(kind, then)
         assert set(written.history.totals(kind, DAY + 600, DAY + 900).version.tolist()) == {2}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", layout.ROLLUPS)
-def test_a_days_roll_up_says_what_its_hours_say(tmp_path: Path, kind: str) -> None:
+def test_a_days_rollup_equals_the_sum_of_its_hours(tmp_path: Path, kind: str) -> None:
     """With and without it, before and after a late version, whole and cut, all tables or one."""
-    dice = random.Random(3)
-    written = Written(tmp_path)
-    known = written.hours(range(DAY, DAY + 86400, 300), dice)
-    before = said(written.history.totals(kind, DAY, DAY + 86400))
+    rng = random.Random(3)
+    written = GrowingHistory(tmp_path)
+    known = written.hours(range(DAY, DAY + 86400, 300), rng)
+    before = sums_of(written.history.totals(kind, DAY, DAY + 86400))
     assert written.history.catalog.day_is_due("abc123", DAY)
     written.day(DAY)
     assert not written.history.catalog.day_is_due("abc123", DAY)
-    assert said(written.history.totals(kind, DAY, DAY + 86400)) == before
-    late = rows_of_interval(dice)
+    assert sums_of(written.history.totals(kind, DAY, DAY + 86400)) == before
+    late = rows_of_interval(rng)
     written.hour([sealed(DAY + 600, 2, late)])
     assert written.history.catalog.day_is_due("abc123", DAY)
     known[DAY + 600] = late
     now = expected(kind, {start: (1, rows) for start, rows in known.items()})
-    assert said(written.history.totals(kind, DAY, DAY + 86400)) == now
-    assert said(written.history.totals(kind, DAY, DAY + 86400, version=1)) == before
+    assert sums_of(written.history.totals(kind, DAY, DAY + 86400)) == now
+    assert sums_of(written.history.totals(kind, DAY, DAY + 86400, version=1)) == before
     written.day(DAY)
-    assert said(written.history.totals(kind, DAY, DAY + 86400)) == now
-    cut = said(written.history.totals(kind, DAY + 300, DAY + 7000))
+    assert sums_of(written.history.totals(kind, DAY, DAY + 86400)) == now
+    cut = sums_of(written.history.totals(kind, DAY + 300, DAY + 7000))
     assert cut == {key: value for key, value in now.items() if DAY + 300 <= key[-1] < DAY + 7000}  # type: ignore[operator]
     if kind == "tables":
-        one = said(written.history.totals(kind, DAY, DAY + 86400, where={"table": "a table"}))
+        one = sums_of(written.history.totals(kind, DAY, DAY + 86400, where={"table": "a table"}))
         assert one == {key: value for key, value in now.items() if key[5] == "a table"}
 
 
@@ -91,10 +91,10 @@ def _example(language: str) -> str:
 @pytest.mark.slow
 def test_duckdb_and_pandas_read_it_as_documented(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The examples of docs/internals/ledger.md give the ledger's sums: the newest version of each interval, by zone and table."""
-    dice = random.Random(4)
-    written = Written(tmp_path / "history")
-    known = written.hours(range(DAY, DAY + 7200, 300), dice)
-    late = rows_of_interval(dice)
+    rng = random.Random(4)
+    written = GrowingHistory(tmp_path / "history")
+    known = written.hours(range(DAY, DAY + 7200, 300), rng)
+    late = rows_of_interval(rng)
     written.hour([sealed(DAY + 600, 2, late)])
     known[DAY + 600] = late
     sums: Counter[tuple[str, str, str]] = Counter()
@@ -124,34 +124,34 @@ intervals = st.lists(st.integers(0, 23), min_size=1, max_size=8, unique=True)
 @pytest.mark.proof(part="alerts")
 @settings(max_examples=15, deadline=None)
 @given(intervals, st.integers(2, 4), st.integers(0, 2**32))
-def test_n_collectors_histories_add_up_to_that_of_one(
+def test_the_histories_of_several_collectors_add_up_to_that_of_one(
     tmp_path_factory: pytest.TempPathFactory, slots: list[int], collectors: int, seed: int
 ) -> None:
     """Readings split over N collectors that share a root, each with late versions of its own: the sums are those of one collector."""
-    root, dice = tmp_path_factory.mktemp("history"), random.Random(seed)
+    root, rng = tmp_path_factory.mktemp("history"), random.Random(seed)
     starts = [DAY + 300 * slot for slot in slots]
-    whole = Written(root / "one", "whole0")
-    shards = [Written(root / "many", f"shard{n}") for n in range(collectors)]
+    whole = GrowingHistory(root / "one", "whole0")
+    shards = [GrowingHistory(root / "many", f"shard{n}") for n in range(collectors)]
     for start in starts:
-        share = [rows_of_interval(dice) for _ in shards]
+        share = [rows_of_interval(rng) for _ in shards]
         for n, (shard, rows) in enumerate(zip(shards, share, strict=True)):
-            shard.hour([sealed(start, 1, rows_of_interval(dice)), sealed(start, 2 + n, rows)])
-        table = columns.sum_tables([columns.rows_to_table(rows) for rows in dice.sample(share, len(share))])
+            shard.hour([sealed(start, 1, rows_of_interval(rng)), sealed(start, 2 + n, rows)])
+        table = columns.sum_tables([columns.rows_to_table(rows) for rows in rng.sample(share, len(share))])
         whole.hour([sealed(start, 1, columns.table_to_rows(table))])
     for kind in layout.ROLLUPS:
         one = whole.history.totals(kind, DAY, DAY + 7200)
         many = History(open_store(str(root / "many")))
         many.refresh()
-        assert said(many.totals(kind, DAY, DAY + 7200)) == said(one)
+        assert sums_of(many.totals(kind, DAY, DAY + 7200)) == sums_of(one)
         by_collector = [many.totals(kind, DAY, DAY + 7200, ledgers=[shard.ledger]) for shard in shards]
-        assert said(merge_totals(dice.sample(by_collector, len(by_collector)))) == said(one)
+        assert sums_of(merge_totals(rng.sample(by_collector, len(by_collector)))) == sums_of(one)
         nested = merge_totals([merge_totals(by_collector[:1]), merge_totals(by_collector[1:])])
-        assert said(nested) == said(one)
+        assert sums_of(nested) == sums_of(one)
 
 
-def test_totals_survive_the_wire(tmp_path: Path) -> None:
+def test_totals_survive_encoding(tmp_path: Path) -> None:
     """Encoded and decoded they are equal; what is damaged is refused."""
-    written = Written(tmp_path)
+    written = GrowingHistory(tmp_path)
     written.hours(range(DAY, DAY + 3600, 300), random.Random(5))
     totals = written.history.totals("cells", DAY, DAY + 3600)
     again = Totals.decode(totals.encode())
@@ -163,9 +163,8 @@ def test_totals_survive_the_wire(tmp_path: Path) -> None:
     assert merge_totals([Totals.empty("cells")]).key.size == 0
 
 
-def test_a_manifest_that_was_touched_is_not_believed(tmp_path: Path) -> None:
-    """Any change of its content is seen."""
-    written = Written(tmp_path)
+def test_a_modified_manifest_is_rejected(tmp_path: Path) -> None:
+    written = GrowingHistory(tmp_path)
     one = written.hour([sealed(DAY, 1, rows_of_interval(random.Random(6)))])
     data = one.encode()
     assert manifest.decode(data) == one

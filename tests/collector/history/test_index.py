@@ -40,15 +40,15 @@ async def world(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[World
     await made.seal(DAY + HOURS * 3600)
     await made.keep(DAY + HOURS * 3600)
     late = [Reading(series=one, at=DAY + 7300, counts={Outcome.TIMEOUT: 3, Outcome.THROTTLED: 1}) for one in SERIES[:9]]
-    await made.hear(late)
+    await made.ingest(late)
     statement = Exclusion(start=DAY + 50_000, end=DAY + 50_400, reason="works", who="ann", made_at=DAY + 90_000.0)
     await made.writer.work(lambda ledger: ledger.exclude(statement))
     await made.seal(DAY + HOURS * 3600)
     await made.keep(DAY + HOURS * 3600 + 700)
-    dice = random.Random(3)
-    await made.hear(
+    rng = random.Random(3)
+    await made.ingest(
         [
-            Reading(series=dice.choice(SERIES), at=DAY + (HOURS - 1) * 3600 + i * 60, counts={Outcome.SUCCESS: 2})
+            Reading(series=rng.choice(SERIES), at=DAY + (HOURS - 1) * 3600 + i * 60, counts={Outcome.SUCCESS: 2})
             for i in range(40)
         ]
     )
@@ -56,17 +56,17 @@ async def world(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[World
     await made.close()
 
 
-def spans(dice: random.Random) -> list[tuple[int, int]]:
+def spans(rng: random.Random) -> list[tuple[int, int]]:
     """Whole days, parts of them, everything, and less than an hour."""
     whole = [(DAY, DAY + 86400), (DAY, DAY + 2 * 86400), (0, DAY + 900_000), (DAY + 7200, DAY + 7500)]
-    ends = [sorted(dice.sample(range(HOURS * 12), 2)) for _ in range(12)]
+    ends = [sorted(rng.sample(range(HOURS * 12), 2)) for _ in range(12)]
     return whole + [(DAY + first * 300, DAY + last * 300) for first, last in ends]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("version", [None, 1, 2])
 async def test_the_index_answers_as_the_files_do(world: World, version: int | None) -> None:
-    """Of every subject and any span, at any version: what the shares add up to is what the sums say."""
+    """This holds for every subject, span and version."""
     for where in SUBJECTS:
         for start, end in spans(random.Random(f"{where}")):
             kind = "tables" if "table" in where else "cells"
@@ -87,10 +87,10 @@ async def test_whole_days_are_answered_without_opening_a_file(world: World, monk
 
 
 @pytest.mark.slow
-async def test_a_start_knows_the_history_before_it_has_looked_at_it(
+async def test_a_start_reads_the_manifests_from_the_index(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The manifests come out of the index; a history whose folder does not answer at first is no reason to wait."""
+    """It does not wait for a history whose folder is unavailable at first."""
     before = await world.reader.availability(DAY, DAY + 86400, where={"table": "orders"})
     history = open_history(world.config, HistoryIndex(world.config.data_dir))
     assert history is not None
@@ -112,8 +112,8 @@ def indexed(world: World, folder: Path) -> History:
 
 
 @pytest.mark.slow
-async def test_an_index_that_is_gone_or_damaged_is_made_anew(world: World, tmp_path: Path) -> None:
-    """It holds the same again, and an audit finds nothing; one that lies is found."""
+async def test_a_missing_or_damaged_index_is_rebuilt(world: World, tmp_path: Path) -> None:
+    """It has the same contents and passes an audit, whereas a wrong index does not."""
     indexed(world, tmp_path).close()
     rows = "SELECT subject, start, body FROM shares ORDER BY 1, 2"
     with sqlite3.connect(world.config.data_dir / FILE_NAME) as first, sqlite3.connect(tmp_path / FILE_NAME) as second:
@@ -133,10 +133,9 @@ async def test_an_index_that_is_gone_or_damaged_is_made_anew(world: World, tmp_p
 
 
 @pytest.mark.slow
-async def test_an_index_that_fails_is_done_without(
+async def test_queries_fall_back_to_the_files_if_the_index_fails(
     world: World, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """Questions read the files then, and say the same."""
     history = indexed(world, tmp_path)
     with sqlite3.connect(tmp_path / FILE_NAME) as database:
         database.execute("DROP TABLE shares")

@@ -12,8 +12,8 @@ from collector.history.audit import audit_history
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.ledger.file import HistoryUnavailable
-from tests.collector.history.history_samples import DAY, Written
-from tests.collector.history.totals import expected, said
+from tests.collector.history.history_samples import DAY, GrowingHistory
+from tests.collector.history.totals import expected, sums_of
 from tests.s3_server import s3_server
 
 HOST = "127.77.9.2"
@@ -40,13 +40,13 @@ def bucket(s3_url: str, monkeypatch: pytest.MonkeyPatch) -> str:
 def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     """Written, read by another process's catalogue, audited; damage and loss are found there as well."""
     address = f"s3://{bucket}/ledger/history"
-    written = Written(address, endpoint_url=s3_url)
+    written = GrowingHistory(address, endpoint_url=s3_url)
     known = written.hours(range(DAY, DAY + 7200, 300), random.Random(1))
     history = History(open_store(address, endpoint_url=s3_url))
     history.refresh()
     now = {start: (1, rows) for start, rows in known.items()}
     for kind in ("tables", "cells"):
-        assert said(history.totals(kind, DAY, DAY + 86400)) == expected(kind, now)
+        assert sums_of(history.totals(kind, DAY, DAY + 86400)) == expected(kind, now)
     names, table = history.read_interval("abc123", DAY, 1)
     assert len(names) == len({number for number, _ in known[DAY]})
     assert table.shape[1] == len(known[DAY])

@@ -23,7 +23,7 @@ def expected(
     return {key: tuple(value) for key, value in sums.items()}
 
 
-def said(totals: Totals) -> dict[tuple[object, ...], tuple[int, ...]]:
+def sums_of(totals: Totals) -> dict[tuple[object, ...], tuple[int, ...]]:
     found = {}
     for key, start, counts in zip(totals.key, totals.start, totals.counts.T, strict=True):
         one = totals.keys[key]

@@ -37,8 +37,7 @@ def refusal_of(work: Callable[[], object]) -> RejectedError:
     return caught.value
 
 
-def test_a_good_batch_is_read_as_it_was_sent() -> None:
-    """Encoding and reading a batch gives the same batch, and nothing speaks against it."""
+def test_a_valid_batch_round_trips() -> None:
     batch = make_batch(at=NOW, health=make_health(NOW))
     assert ingest.read(codec.encode(batch)) == batch
     ingest.check(batch, at=NOW)
@@ -67,10 +66,9 @@ def test_a_good_batch_is_read_as_it_was_sent() -> None:
         ("readings", 7, RejectionReason.MALFORMED, "readings"),
     ],
 )
-def test_a_misshapen_batch_is_refused_naming_the_field(
+def test_a_malformed_batch_is_rejected_with_the_fields_name(
     path: str, value: Any, reason: RejectionReason, named: str
 ) -> None:
-    """Each way of being misshapen has its reason, and the text names the place."""
     refused = refusal_of(lambda: ingest.read(change(path, value)))
     assert refused.reason is reason
     assert named in refused.detail
@@ -94,7 +92,7 @@ def test_a_misshapen_batch_is_refused_naming_the_field(
         (b"x" * (codec.MAX_BODY_BYTES + 1), RejectionReason.OVERSIZED),
     ],
 )
-def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: RejectionReason) -> None:
+def test_invalid_bytes_are_rejected_with_a_reason(text: bytes, reason: RejectionReason) -> None:
     """Torn, foreign, infinite or huge bytes get a typed reason."""
     assert refusal_of(lambda: ingest.read(text)).reason is reason
 
@@ -128,18 +126,18 @@ def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: RejectionReaso
         ),
     ],
 )
-def test_an_unbelievable_batch_is_refused(changes: dict[str, Any], reason: RejectionReason) -> None:
+def test_an_implausible_batch_is_rejected(changes: dict[str, Any], reason: RejectionReason) -> None:
     """Times, counts and names that cannot be true are refused, each for its reason."""
     batch = make_batch(**({"at": NOW} | changes))
     assert refusal_of(lambda: ingest.check(batch, at=NOW)).reason is reason
 
 
-def test_a_clock_five_minutes_ahead_is_still_believed() -> None:
+def test_a_clock_five_minutes_ahead_is_still_accepted() -> None:
     """The bound itself is allowed."""
     ingest.check(make_batch(at=NOW + 300), at=NOW)
 
 
-def test_an_empty_batch_of_a_wrong_clock_is_taken() -> None:
+def test_an_empty_batch_with_a_wrong_clock_is_accepted() -> None:
     """A sender whose batch was refused can use its number up, whatever its clock says."""
     ingest.check(make_batch(at=NOW + 9000, readings=()), at=NOW)
 
@@ -159,8 +157,8 @@ def test_a_sender_with_a_thousand_holes_is_refused() -> None:
     assert refusal_of(lambda: ingest.decide(make_batch(5000, at=NOW), holes)).reason is RejectionReason.TOO_MANY_HOLES
 
 
-def test_what_is_left_of_a_refused_batch_is_its_number_and_its_counts() -> None:
-    """Attempts and unobserved probes become unobserved for the refusal's reason; a time not to be believed becomes now."""
+def test_a_rejected_batch_keeps_its_number_and_its_counts() -> None:
+    """Its probes become unobserved with the rejection's reason, and an implausible time becomes now."""
     now = 1_764_000_030.0
     batch = make_batch(7, at=now + 9e5)
     left = ingest.build_placeholder(batch, RejectionReason.FROM_THE_FUTURE, at=now)

@@ -43,34 +43,33 @@ def fate(found: list[RouterRequest] | None, *, since: float = 0.0, total_ms: flo
         (2.5, 0, ServerOutcome.SEEN_LATE),
     ],
 )
-def test_what_was_seen_has_a_word(after: float, status: int, expected: ServerOutcome) -> None:
-    """By when it arrived, then by what it got."""
+def test_a_recorded_request_has_an_outcome(after: float, status: int, expected: ServerOutcome) -> None:
+    """It depends on when the request arrived, and then on its response."""
     assert fate([RouterRequest("other", AT, 500), RouterRequest("mine", AT + after, status)]) is expected
 
 
-def test_what_was_not_seen_is_told_from_what_is_not_known() -> None:
-    """Silence counts only of a router that answers and whose memory reaches back far enough."""
+def test_not_seen_is_distinguished_from_unknown() -> None:
+    """A request counts as not seen only if the router responds and its record reaches back far enough."""
     assert fate([]) is ServerOutcome.NOT_SEEN
     assert fate([], since=AT) is ServerOutcome.UNKNOWN
     assert fate(None) is ServerOutcome.UNKNOWN
     assert fate([RouterRequest("mine", AT, 200)], since=AT + 5) is ServerOutcome.SEEN_AND_ANSWERED
 
 
-def test_of_several_attempts_of_a_call_the_nearest_is_meant() -> None:
-    """An SDK says the same name with each."""
+def test_the_nearest_of_a_calls_attempts_is_matched() -> None:
+    """An SDK sends the same id with each."""
     assert fate(
         [RouterRequest("mine", AT - 5, 500), RouterRequest("mine", AT + 0.01, 200), RouterRequest("mine", AT + 6, 400)]
     ) is (ServerOutcome.SEEN_AND_ANSWERED)
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b"\xff", b'{"since": "x"}', b"[" * 100_000])
-def test_what_is_no_answer_is_none(body: bytes) -> None:
-    """A page of something else is not taken for a memory without the request."""
+def test_an_invalid_response_is_not_read_as_not_seen(body: bytes) -> None:
     assert decode(body) is None
 
 
-def test_only_single_attempts_that_were_sent_are_asked_about() -> None:
-    """Not calls, not customers, not what has no name or no router, nor names that are none."""
+def test_only_single_attempts_that_were_sent_are_looked_up() -> None:
+    """Calls, customers' requests, and attempts without a valid id or a router are skipped."""
     named: dict[str, Any] = {"request_id": "ab-12", "router": "r"}
     failures = (
         make_failure(AT, **named),
@@ -89,11 +88,11 @@ class FakeRouter:
     def __init__(self) -> None:
         self.port = free_port()
         self.found: list[dict[str, Any]] = []
-        self.asked: list[list[str]] = []
+        self.lookups: list[list[str]] = []
 
     async def requests(self, request: web.Request) -> web.Response:
-        """What a router says."""
-        self.asked.append(request.query["ids"].split(","))
+        """Respond as a router does."""
+        self.lookups.append(request.query["ids"].split(","))
         return web.Response(body=json.dumps({"since": 0.0, "found": self.found}))
 
     async def start(self) -> web.AppRunner:
@@ -106,10 +105,10 @@ class FakeRouter:
         return runner
 
 
-async def test_a_failure_is_shown_with_what_its_router_said(
+async def test_a_failure_is_shown_with_its_routers_outcome(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One question for all of a router; the words stand beside the failures, and in the feed; a dead router's are unknown."""
+    """Each router gets one lookup. The outcomes are also in the feed, and are unknown for a dead router."""
     monkeypatch.setattr(joiner, "LOOKUP_DELAY_SECONDS", 0.0)
     router, now = FakeRouter(), time.time()
     targets = tuple(
@@ -133,16 +132,16 @@ async def test_a_failure_is_shown_with_what_its_router_said(
                 await asyncio.sleep(0.05)
         rows = (await client.get(path))[1]
         page = (await client.get("/metrics"))[1]
-        told: list[dict[str, Any]] = []
+        reported: list[dict[str, Any]] = []
         async with asyncio.timeout(10):
-            while len(told) < 3:
+            while len(reported) < 3:
                 feed = (await client.get("/v1/feed?after=0&limit=100&wait=1"))[1]
-                told = [one for entry in feed for one in entry["fates"]]
+                reported = [one for entry in feed for one in entry["fates"]]
     await served.cleanup()
     assert [row["fate"] for row in rows] == ["seen_and_failed", "not_seen", "unknown", None]
     assert "InternalServerError" in rows[0]["fate_detail"]
-    assert {(one["at"], one["fate"]) for one in told} == {
+    assert {(one["at"], one["fate"]) for one in reported} == {
         (f.at, word) for f, word in zip(failures, ["seen_and_failed", "not_seen", "unknown"], strict=False)
     }
-    assert router.asked == [["failed", "lost"]]
+    assert router.lookups == [["failed", "lost"]]
     assert 'collector_joins_total{fate="not_seen"} 1.0' in page

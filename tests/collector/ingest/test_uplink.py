@@ -199,7 +199,7 @@ def test_one_of_two_hosts_in_a_location_can_lose_its_uplink() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("replayed_bytes", "failures"), [(10**6, 0), (0, 12)], ids=["whole cut", "only its end"])
-def test_a_restart_of_the_collector_during_the_cut(
+def test_a_restart_of_the_collector_during_the_cut_is_handled(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, replayed_bytes: int, failures: int
 ) -> None:
     """Failures from before the part of the feed that is read again count."""

@@ -14,16 +14,16 @@ from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.jetstream.intake import load_consumer_id
 from tests.canary.reporting.ledger_counts import counted, holds
-from tests.canary.reporting.transports import Nats, Way, way
+from tests.canary.reporting.transports import Nats, TransportRig, transport_rig
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port
 
 pytestmark = pytest.mark.peer("nats-server")
 
 
-async def test_what_is_published_while_no_collector_runs_is_taken_by_the_next(tmp_path: Path) -> None:
+async def test_batches_published_while_no_collector_runs_reach_the_next_one(tmp_path: Path) -> None:
     """The canary's batch is durable in the stream; a kill of the server in between changes nothing."""
-    async with way("jetstream", tmp_path) as one:
+    async with transport_rig("jetstream", tmp_path) as one:
         assert one.nats is not None
         async with one.collector() as client:
             assert await one.offer(make_batch(1)) is SendResult.TAKEN
@@ -39,7 +39,7 @@ async def test_what_is_published_while_no_collector_runs_is_taken_by_the_next(tm
 @pytest.mark.proof(part="kills", ci=True)
 async def test_a_server_that_is_killed_again_and_again_loses_and_doubles_nothing(tmp_path: Path) -> None:
     """Kill -9 of the server among offers: each batch is offered until it is acknowledged, and counted once."""
-    async with way("jetstream", tmp_path) as one, one.collector() as client:
+    async with transport_rig("jetstream", tmp_path) as one, one.collector() as client:
         assert one.nats is not None
         sent = asyncio.create_task(_send(one, 300))
         for _ in range(4):
@@ -50,7 +50,7 @@ async def test_a_server_that_is_killed_again_and_again_loses_and_doubles_nothing
         await holds(client, 900)
 
 
-async def _send(one: Way, batches: int) -> None:
+async def _send(one: TransportRig, batches: int) -> None:
     for sequence in range(1, batches + 1):
         assert await one.offer(make_batch(sequence)) is SendResult.TAKEN
         await asyncio.sleep(0.002)
@@ -65,7 +65,7 @@ async def test_each_shard_belongs_to_one_ledger(tmp_path: Path) -> None:
     transport = JetStreamTransport(JetStreamConfig(servers=(server.url,), shards=2))
     try:
         async with running(configs[0]) as first, running(configs[1]) as second:
-            one = Way("jetstream", configs[0], transport, server)
+            one = TransportRig("jetstream", configs[0], transport, server)
             for host in hosts:
                 assert await one.offer(make_batch(1, host=host)) is SendResult.TAKEN
             in_first = 3 * sum(subject_of(host, 2).endswith(".0") for host in hosts)
@@ -87,9 +87,9 @@ def _config(server: Nats, folder: Path, shard: int) -> CollectorConfig:
     return CollectorConfig(port=free_port(), data_dir=folder, jetstream=intake)
 
 
-async def test_the_server_knows_a_second_offer(tmp_path: Path) -> None:
+async def test_the_server_deduplicates_a_second_offer(tmp_path: Path) -> None:
     """The message id is the batch's identity: within the window the stream itself holds it once."""
-    async with way("jetstream", tmp_path) as one:
+    async with transport_rig("jetstream", tmp_path) as one:
         async with one.collector() as client:
             assert await one.offer(make_batch(1)) is SendResult.TAKEN
             await holds(client, 3)

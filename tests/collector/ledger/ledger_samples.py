@@ -1,4 +1,4 @@
-"""Batches for a ledger, ways to break its disk, and what it holds afterwards."""
+"""Batches for a ledger, ways to break its disk, and helpers that read it."""
 
 import contextlib
 import os

@@ -43,7 +43,7 @@ class World:
         await asyncio.to_thread(self.reader.close)
         self.ledger.close()
 
-    async def hear(self, readings: list[Reading]) -> None:
+    async def ingest(self, readings: list[Reading]) -> None:
         """One batch."""
         self.sequence += 1
         await self.writer.submit(make_batch(self.sequence, at=DAY, readings=tuple(readings)))
@@ -58,9 +58,9 @@ class World:
         while await self.keeper.run_round(at):
             pass
 
-    async def rows(self, **asked: Any) -> list[IntervalRow]:
+    async def rows(self, **filters: Any) -> list[IntervalRow]:
         """All intervals there are."""
-        known = {"vantage": None, "by": None, "version": None, **asked}
+        known = {"vantage": None, "by": None, "version": None, **filters}
         lists = self.reader.intervals(0, DAY + 900_000, **known)
         return sorted((row for rows in [one async for one in lists] for row in rows), key=_order)
 
@@ -70,14 +70,14 @@ def _order(row: IntervalRow) -> tuple[int, str, bool]:
 
 
 async def fill(world: World, hours: int) -> None:
-    dice = random.Random(1)
-    await world.hear(
+    rng = random.Random(1)
+    await world.ingest(
         [
             Reading(
-                series=dice.choice(SERIES),
-                at=start + dice.randint(0, 299),
+                series=rng.choice(SERIES),
+                at=start + rng.randint(0, 299),
                 counts={Outcome.SUCCESS: 9, Outcome.SERVER_FAULT: 1},
-                latency=(0, fast := dice.randint(1, 9), 9 - fast, *(0,) * 10),
+                latency=(0, fast := rng.randint(1, 9), 9 - fast, *(0,) * 10),
             )
             for start in range(DAY, DAY + hours * 3600, 300)
             for _ in range(3)

@@ -53,7 +53,7 @@ def exclusion(start: float = NOW, end: float = NOW + 300, **changes: object) -> 
     return Exclusion(start=start, end=end, **{**known, **changes})  # type: ignore[arg-type]
 
 
-def heard(
+def windows_of(
     ledger: Ledger, sequence: int, at: int, host: str = "az1-canary-1", *, count: int = 3, now: int | None = None
 ) -> None:
     reading = Reading(series=make_series(host), at=at, counts={Outcome.UNREACHABLE: count})
@@ -66,8 +66,8 @@ def seal_all(ledger: Ledger) -> list[tuple[int, int]]:
 
 async def test_an_exclusion_moves_counts_aside_in_a_new_version(ledger: Ledger, reader: LedgerReader) -> None:
     """The matching zone's counts are under the flag in version 2, and as they were in version 1."""
-    heard(ledger, 1, NOW)
-    heard(ledger, 1, NOW, host="az2-canary-1")
+    windows_of(ledger, 1, NOW)
+    windows_of(ledger, 1, NOW, host="az2-canary-1")
     assert seal_all(ledger) == [(NOW, 1)]
     ledger.exclude(exclusion(where=(("zone", "az1"),)))
     assert seal_all(ledger) == [(NOW, 2)]
@@ -82,8 +82,8 @@ async def test_an_exclusion_moves_counts_aside_in_a_new_version(ledger: Ledger, 
 
 
 async def test_undoing_is_a_further_version(ledger: Ledger, reader: LedgerReader) -> None:
-    """Three versions, each as it was; the statements say who and why."""
-    heard(ledger, 1, NOW)
+    """All three versions stay unchanged, and each statement has its author and reason."""
+    windows_of(ledger, 1, NOW)
     seal_all(ledger)
     number = ledger.exclude(exclusion())
     seal_all(ledger)
@@ -95,19 +95,19 @@ async def test_undoing_is_a_further_version(ledger: Ledger, reader: LedgerReader
         ledger.exclude(exclusion(undoes=number))
 
 
-async def test_what_comes_late_into_an_excluded_interval_is_excluded(ledger: Ledger, reader: LedgerReader) -> None:
-    """Also when the interval was not sealed when the exclusion was said."""
+async def test_late_counts_in_an_excluded_interval_are_excluded(ledger: Ledger, reader: LedgerReader) -> None:
+    """This also holds if the interval was unsealed when it was excluded."""
     ledger.exclude(exclusion())
-    heard(ledger, 1, NOW)
+    windows_of(ledger, 1, NOW)
     assert seal_all(ledger) == [(NOW, 1)]
-    heard(ledger, 2, NOW + 1)
+    windows_of(ledger, 2, NOW + 1)
     assert seal_all(ledger) == [(NOW, 2)]
     assert [(row.excluded, row.counts) for row in await rows_of(reader)] == [(True, {Outcome.UNREACHABLE: 6})]
 
 
-async def test_an_exclusion_holds_before_its_interval_is_sealed(ledger: Ledger, reader: LedgerReader) -> None:
-    """Whoever asks at once gets the figures without it, and with it again after the undoing."""
-    heard(ledger, 1, NOW)
+async def test_an_exclusion_applies_before_its_interval_is_sealed(ledger: Ledger, reader: LedgerReader) -> None:
+    """A query reflects both the exclusion and its undoing at once."""
+    windows_of(ledger, 1, NOW)
     number = ledger.exclude(exclusion(where=(("zone", "az1"),)))
     assert [(row.version, row.excluded) for row in await rows_of(reader)] == [(0, True)]
     ledger.exclude(exclusion(undoes=number))
@@ -116,28 +116,28 @@ async def test_an_exclusion_holds_before_its_interval_is_sealed(ledger: Ledger, 
 
 async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: LedgerReader) -> None:
     """Excluded failures burn no budget, sealed or not, before and after they come; undone, all of them do."""
-    judgement, cursor = Evaluator(CfaConfig()), 0
+    evaluator, cursor = Evaluator(CfaConfig()), 0
 
     async def bad() -> int:
         nonlocal cursor
         for entry in codec.decode_feed(b"[" + b",".join((await reader.feed(cursor, 1000))[1]) + b"]"):
-            judgement.step(entry)
+            evaluator.step(entry)
             cursor = entry.cursor
-        return int(judgement.statistics.windows.sums[-1, 0].sum(axis=0)[BAD])
+        return int(evaluator.statistics.windows.sums[-1, 0].sum(axis=0)[BAD])
 
     def seal() -> list[tuple[int, int]]:
         return ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000)
 
     now = NOW + 1_000
-    heard(ledger, 1, NOW, now=now)
+    windows_of(ledger, 1, NOW, now=now)
     assert seal() == [(NOW, 1)]
-    heard(ledger, 2, NOW + 600, now=now)
+    windows_of(ledger, 2, NOW + 600, now=now)
     assert await bad() == 6
     span = {"end": NOW + 900, "made_at": now}
     number = ledger.exclude(exclusion(**span))
     assert await bad() == 3
     assert seal() == [(NOW, 2)]
-    heard(ledger, 3, NOW + 601, now=now)
+    windows_of(ledger, 3, NOW + 601, now=now)
     assert await bad() == 0
     ledger.exclude(exclusion(**span, undoes=number))
     assert seal() == [(NOW, 3)]
@@ -147,8 +147,8 @@ async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: LedgerRe
 @pytest.mark.slow
 @given(st.data())
 @settings(max_examples=15, deadline=None)
-def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
-    """Whatever order counts, exclusions, undoings and versions come in: what the feed took out is what the ledger keeps apart."""
+def test_the_feed_and_the_ledger_exclude_the_same_counts(data: st.DataObject) -> None:
+    """This holds for any order of counts, exclusions, undoings and versions."""
     intervals, hosts = (NOW, NOW + 300), ("az1-canary-1", "az2-canary-1")
     with TemporaryDirectory() as name:
         ledger, reader = Ledger(Path(name)), LedgerReader(Path(name))
@@ -156,7 +156,9 @@ def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
         for sequence in range(1, data.draw(st.integers(2, 12)) + 1):
             match data.draw(st.sampled_from(("hear", "hear", "exclude", "undo", "seal"))):
                 case "hear":
-                    heard(ledger, sequence, data.draw(st.sampled_from(intervals)), data.draw(st.sampled_from(hosts)))
+                    windows_of(
+                        ledger, sequence, data.draw(st.sampled_from(intervals)), data.draw(st.sampled_from(hosts))
+                    )
                 case "exclude":
                     place = data.draw(st.sampled_from(((), (("zone", "az1"),))))
                     one = exclusion(data.draw(st.sampled_from(intervals)), NOW + 600, where=place)
@@ -166,15 +168,15 @@ def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
                 case _:
                     seal_all(ledger)
         seal_all(ledger)
-        told, kept = Counter[tuple[int, str]](), Counter[tuple[int, str]]()
+        from_feed, kept = Counter[tuple[int, str]](), Counter[tuple[int, str]]()
         for entry in codec.decode_feed(b"[" + b",".join(asyncio.run(reader.feed(0, 1000))[1]) + b"]"):
             for one in entry.excluded:
-                told[one.at, one.series.zone] += one.counts[Outcome.UNREACHABLE]
+                from_feed[one.at, one.series.zone] += one.counts[Outcome.UNREACHABLE]
         for row in asyncio.run(rows_of(reader)):
             kept[row.start, row.series.zone] += row.counts[Outcome.UNREACHABLE] * row.excluded
         ledger.close()
         reader.close()
-    assert +told == +kept
+    assert +from_feed == +kept
 
 
 def test_an_exclusion_touches_whole_intervals(ledger: Ledger) -> None:
@@ -182,14 +184,13 @@ def test_an_exclusion_touches_whole_intervals(ledger: Ledger) -> None:
     assert exclusion(NOW + 10, NOW + 300).touches(NOW)
     assert not exclusion(NOW + 10, NOW + 300).touches(NOW + 300)
     for number, at in enumerate((NOW, NOW + 300, NOW + 600), start=1):
-        heard(ledger, number, at)
+        windows_of(ledger, number, at)
     seal_all(ledger)
     ledger.exclude(exclusion(NOW + 299, NOW + 301))
     assert seal_all(ledger) == [(NOW, 2), (NOW + 300, 2)]
 
 
-def test_an_exclusion_says_who_and_why() -> None:
-    """Nothing is taken out without a name and a reason, nor by a dimension that is not there."""
+def test_an_exclusion_needs_an_author_a_reason_and_known_dimensions() -> None:
     for wrong in ({"reason": " "}, {"who": ""}, {"where": (("colour", "red"),)}, {"end": NOW - 1}):
         with pytest.raises(ValueError, match="exclusion"):
             exclusion(**wrong)  # type: ignore[arg-type]
@@ -203,10 +204,9 @@ tables = st.dictionaries(
 
 @pytest.mark.slow
 @given(tables, st.lists(st.integers(1, 9)), st.lists(st.integers(1, 9)))
-def test_exclusion_loses_nothing_and_depends_on_nothing_before(
+def test_an_exclusion_keeps_the_sums_and_ignores_earlier_exclusions(
     rows: dict[columns.RowKey, tuple[int, ...]], ids: list[int], earlier: list[int]
 ) -> None:
-    """Sums stay, and what was excluded before does not matter."""
     table = columns.rows_to_table(rows)
     moved = flag_excluded(table, ids)
     assert moved[2:].sum() == table[2:].sum()
@@ -214,14 +214,14 @@ def test_exclusion_loses_nothing_and_depends_on_nothing_before(
     assert {number for number, flags in columns.table_to_rows(moved) if flags & columns.EXCLUDED} <= set(ids)
 
 
-def test_nothing_heard_is_sealed_as_empty(ledger: Ledger, tmp_path: Path) -> None:
+def test_intervals_without_data_are_sealed_as_empty(ledger: Ledger, tmp_path: Path) -> None:
     """A collector that was off seals what it missed as empty, so that no interval is silently missing; late data is version 2."""
-    heard(ledger, 1, NOW)
-    heard(ledger, 2, NOW + 1500)
+    windows_of(ledger, 1, NOW)
+    windows_of(ledger, 2, NOW + 1500)
     seal_all(ledger)
     assert ledger.fill_gaps(since=0, at=NOW + 9000) == 4
     assert ledger.fill_gaps(since=NOW + 1500, at=NOW + 9000) == 0
-    heard(ledger, 3, NOW + 600)
+    windows_of(ledger, 3, NOW + 600)
     assert seal_all(ledger) == [(NOW + 600, 2)]
     with sqlite3.connect(database_path(tmp_path)) as database:
         causes = database.execute("SELECT start, version, cause FROM sealed ORDER BY 1, 2").fetchall()
@@ -236,7 +236,7 @@ def test_nothing_heard_is_sealed_as_empty(ledger: Ledger, tmp_path: Path) -> Non
     ]
 
 
-def test_a_ledger_of_the_first_schema_is_read_on(tmp_path: Path) -> None:
+def test_a_ledger_of_the_first_schema_is_upgraded(tmp_path: Path) -> None:
     """A version 1 file (series without a level, no history) gets all that is new, and keeps its series and versions."""
     old = [
         t
@@ -260,7 +260,7 @@ def test_a_ledger_of_the_first_schema_is_read_on(tmp_path: Path) -> None:
         database.execute("PRAGMA user_version = 1")
     database.close()
     ledger = Ledger(tmp_path)
-    heard(ledger, 1, NOW)
+    windows_of(ledger, 1, NOW)
     assert seal_all(ledger) == [(NOW, 2)]
     assert dict(ledger.series_registry.all())[1] == make_series()
     ledger.close()

@@ -6,24 +6,22 @@ from tests.collector.samples import make_health
 OK = HealthSpanRow(100.0, 110.0, recused=False, reasons=())
 
 
-def test_the_same_word_makes_the_span_longer() -> None:
-    """A host that repeats itself costs no new row."""
+def test_the_same_statement_extends_the_span() -> None:
     assert merge_report(OK, make_health(111.0)) == HealthSpanRow(100.0, 111.0, recused=False, reasons=())
 
 
-def test_another_word_begins_a_new_span() -> None:
-    """Recusal, or another reason for it, is a span of its own."""
+def test_a_different_statement_begins_a_new_span() -> None:
+    """Becoming untrusted, or a new reason for it, is such a statement."""
     assert merge_report(OK, make_health(111.0, recused=True, reasons=("clock",))) == HealthSpanRow(
         111.0, 111.0, recused=True, reasons=("clock",)
     )
 
 
 def test_a_long_silence_ends_a_span() -> None:
-    """Nobody vouched for the host in the gap."""
+    """The host's health during the gap is unknown."""
     later = OK.until + GAP_SECONDS + 1
     assert merge_report(OK, make_health(later)) == HealthSpanRow(later, later, recused=False, reasons=())
 
 
-def test_a_late_word_that_is_known_changes_nothing() -> None:
-    """What lies within the span is already told."""
+def test_a_late_statement_within_the_span_changes_nothing() -> None:
     assert merge_report(OK, make_health(105.0)) is None

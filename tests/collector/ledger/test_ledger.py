@@ -62,7 +62,7 @@ def test_a_batch_is_stored_once(ledger: Ledger) -> None:
 
 
 def test_another_boot_is_another_sender(ledger: Ledger) -> None:
-    """Numbers begin anew with each life of the host."""
+    """Sequence numbers start again at each boot."""
     answers = ledger.apply([make_batch(1, at=NOW), make_batch(1, at=NOW, boot="b2")], at=NOW)
     assert answers == [Stored(1), Stored(2)]
 
@@ -118,8 +118,8 @@ async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader
     assert {r.series.host for r in await rows_of(reader, by=("host",))} == {s.host for s in nodes}
 
 
-async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: LedgerReader) -> None:
-    """Its batches, and those that follow without a word within a minute, carry the flag; its recovery takes it off."""
+async def test_an_untrusted_host_is_counted_separately(ledger: Ledger, reader: LedgerReader) -> None:
+    """The flag also covers batches without a health report for a minute, and ends with its recovery."""
     ledger.apply([make_batch(1, at=NOW, health=make_health(NOW, recused=True, reasons=("clock",)))], at=NOW)
     ledger.apply([make_batch(2, at=NOW + 30)], at=NOW + 30)
     ledger.apply([make_batch(3, at=NOW + 60, health=make_health(NOW + 60))], at=NOW + 60)
@@ -131,7 +131,7 @@ async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: LedgerRea
     assert {f.recused for f in await reader.failures(0, NOW + 100, 10)} == {True, False}
 
 
-async def test_the_checks_of_a_recused_host_count(ledger: Ledger, reader: LedgerReader) -> None:
+async def test_the_checks_of_an_untrusted_host_count(ledger: Ledger, reader: LedgerReader) -> None:
     (table,) = make_batch(at=NOW).readings
     check = replace(table, series=replace(table.series, operation=OperationClass.CHECK))
     ledger.apply([make_batch(at=NOW, readings=(table, check), health=make_health(NOW, recused=True))], at=NOW)
@@ -153,7 +153,7 @@ async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader
     assert (row.start, row.count, row.reason, row.host) == (int(NOW), 12, "late", "az1-canary-1")
 
 
-async def test_received_at_evens_small_steps_of_the_clock_out_and_follows_one_that_was_set_back(
+async def test_received_at_smooths_small_clock_steps_and_follows_a_clock_that_was_set_back(
     ledger: Ledger, reader: LedgerReader
 ) -> None:
     """Over a restart, too."""
@@ -165,7 +165,7 @@ async def test_received_at_evens_small_steps_of_the_clock_out_and_follows_one_th
     assert times == [3604, 3604, 3604, 0, 1]
 
 
-async def test_the_feed_forgets_in_bites_but_keeps_its_newest_entry(
+async def test_the_feed_expires_in_chunks_and_keeps_its_newest_entry(
     ledger: Ledger, reader: LedgerReader, tmp_path: Path
 ) -> None:
     """Old entries go, the last one stays, and a cursor is never used twice."""
@@ -207,7 +207,6 @@ def test_a_group_is_all_or_nothing(ledger: Ledger, monkeypatch) -> None:
 
 
 def test_two_collectors_cannot_share_a_folder(ledger: Ledger, tmp_path: Path) -> None:
-    """The second one is told so."""
     with pytest.raises(LedgerError, match="in use by another collector"):
         Ledger(tmp_path)
 
@@ -222,7 +221,7 @@ def test_a_newer_schema_is_refused_untouched(tmp_path: Path) -> None:
 
 
 def test_a_file_that_is_no_ledger_is_refused(tmp_path: Path) -> None:
-    """Someone else's bytes are not overwritten."""
+    """A foreign file is not overwritten."""
     database_path(tmp_path).write_bytes(b"not a database" * 1000)
     with pytest.raises(LedgerError, match="not a ledger"):
         Ledger(tmp_path)

@@ -35,10 +35,10 @@ def sums(totals):
 @pytest.mark.slow
 async def test_the_file_and_the_history_are_read_under_current_names(tmp_path):
     world = World(tmp_path)
-    await world.hear(readings(DAY))
+    await world.ingest(readings(DAY))
     await world.seal(DAY + 90_000)
     await world.keep(DAY + 90_000)
-    await world.hear(readings(DAY + 7_200))
+    await world.ingest(readings(DAY + 7_200))
     with contextlib.closing(LedgerReader(tmp_path, world.history, renames=RENAMES)) as reader:
         assert world.history.catalog.starts(world.ledger.name, DAY, DAY + 300)
         expected = {("market", False): 22, ("market/cart", False): 200, ("shop", False): 2_000}

@@ -58,7 +58,7 @@ def root_of(folder, name):
 
 
 @pytest.mark.slow
-def test_the_first_page_of_each_table_and_index_in_turn(original, tmp_path):
+def test_a_damaged_first_page_of_any_table_or_index_is_repaired(original, tmp_path):
     trees = query(original, "SELECT name, rootpage FROM sqlite_master")
     for name, page in [("header", 1), ("pointer map", 2), *trees]:
         folder = shutil.copytree(original, tmp_path / name)

@@ -112,7 +112,7 @@ async def test_late_data_and_exclusions_reach_what_is_in_parquet_only(worlds: Ca
     assert [row.counts for row in await world.rows()] == [row.counts for row in first]
 
 
-async def test_a_crash_between_file_and_note_is_made_good(
+async def test_a_crash_between_writing_a_file_and_recording_it_is_recovered(
     worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The files that were written are adopted: no second file, no double count."""
@@ -133,9 +133,7 @@ async def test_a_crash_between_file_and_note_is_made_good(
     assert count(database_path(again.config.data_dir), "SELECT count(*) FROM sealed") == 0
 
 
-async def test_a_history_that_cannot_be_written_keeps_nobody_waiting(
-    worlds: Callable[..., World], tmp_path: Path
-) -> None:
+async def test_an_unwritable_history_blocks_nothing(worlds: Callable[..., World], tmp_path: Path) -> None:
     """It is counted and tried again; the rows stay in SQLite meanwhile."""
     blocked = tmp_path / "blocked"
     blocked.write_text("a file where a folder should be")
@@ -152,8 +150,8 @@ async def test_a_history_that_cannot_be_written_keeps_nobody_waiting(
 
 
 @pytest.mark.slow
-async def test_retention_takes_the_files_and_leaves_word_of_it(worlds: Callable[..., World]) -> None:
-    """The manifest stays and says what was there; nothing of it is read any more."""
+async def test_retention_deletes_the_files_and_keeps_the_manifest(worlds: Callable[..., World]) -> None:
+    """The manifest says what was there."""
     world = worlds()
     await fill(world, 24)
     await world.seal(DAY + 100_000)
@@ -171,15 +169,15 @@ async def test_retention_takes_the_files_and_leaves_word_of_it(worlds: Callable[
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-async def test_n_collectors_equal_one(tmp_path: Path, seed: int) -> None:
+async def test_several_collectors_give_the_same_history_as_one(tmp_path: Path, seed: int) -> None:
     """Readings split over collectors anyhow, early or late, sealed and kept by each on its own: one root holds what one would hold."""
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     readings = [
         Reading(
-            series=dice.choice(SERIES),
-            at=DAY + dice.randrange(7200),
-            counts={outcome: dice.randint(0, 9) for outcome in dice.sample(list(Outcome), 3)},
-            latency=tuple(dice.randint(0, 5) for _ in range(13)),
+            series=rng.choice(SERIES),
+            at=DAY + rng.randrange(7200),
+            counts={outcome: rng.randint(0, 9) for outcome in rng.sample(list(Outcome), 3)},
+            latency=tuple(rng.randint(0, 5) for _ in range(13)),
         )
         for _ in range(200)
     ]
@@ -187,12 +185,12 @@ async def test_n_collectors_equal_one(tmp_path: Path, seed: int) -> None:
     many = [World(tmp_path / f"c{number}", url=str(tmp_path / "shared")) for number in range(3)]
     try:
         for at in (DAY + 8200, DAY + 9000, DAY + 10_000):
-            piece = readings if at == DAY + 10_000 else dice.sample(readings, len(readings) // 3)
+            piece = readings if at == DAY + 10_000 else rng.sample(readings, len(readings) // 3)
             readings = [reading for reading in readings if reading not in piece]
-            await one.hear(piece)
-            owners = [dice.randrange(len(many)) for _ in piece]
+            await one.ingest(piece)
+            owners = [rng.randrange(len(many)) for _ in piece]
             for number, world in enumerate(many):
-                await world.hear([reading for reading, owner in zip(piece, owners, strict=True) if owner == number])
+                await world.ingest([reading for reading, owner in zip(piece, owners, strict=True) if owner == number])
             for world in (one, *many):
                 await world.seal(at)
                 await world.keep(at + 700)
@@ -214,8 +212,8 @@ async def test_n_collectors_equal_one(tmp_path: Path, seed: int) -> None:
             await world.close()
 
 
-async def test_the_first_question_after_a_start_has_what_only_the_history_has(worlds: Callable[..., World]) -> None:
-    """A reader whose keeper has not read the manifests yet reads them itself, and does not answer without them."""
+async def test_the_first_query_after_a_start_includes_the_history(worlds: Callable[..., World]) -> None:
+    """If the manifests have not been loaded yet, the reader loads them itself."""
     world = worlds()
     await fill(world, 3)
     await world.seal(DAY + 20_000)
@@ -228,7 +226,7 @@ async def test_the_first_question_after_a_start_has_what_only_the_history_has(wo
     await asyncio.to_thread(reader.close)
 
 
-async def test_a_history_that_cannot_be_read_is_said_only_where_it_is_needed(
+async def test_an_unreadable_history_fails_only_the_queries_that_need_it(
     worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A span that SQLite has is answered; for another one there is an error instead of a sum that lacks half of it."""
@@ -250,7 +248,7 @@ async def test_a_history_that_cannot_be_read_is_said_only_where_it_is_needed(
     await asyncio.to_thread(reader.close)
 
 
-def test_footers_are_remembered_within_a_bound(tmp_path: Path) -> None:
+def test_the_footer_cache_is_bounded(tmp_path: Path) -> None:
     """The newest stays, whatever its size."""
     files = {name: pa.table({"n": [1]}) for name in ("a", "b")}
     little = FooterCache(bytes_max=1)
@@ -260,7 +258,7 @@ def test_footers_are_remembered_within_a_bound(tmp_path: Path) -> None:
     assert (len(little), "b" in little) == (1, True)
 
 
-async def test_a_report_keeps_no_small_question_waiting(
+async def test_a_report_does_not_delay_a_small_query(
     worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One table is answered while all tables' files are still being read."""

@@ -39,13 +39,13 @@ def test_versions_of_a_series_are_one_row_of_the_ledger(tmp_path: Path) -> None:
 
 def test_what_was_written_before_there_were_versions_is_read() -> None:
     """Series and entries without the new fields have none."""
-    told = msgspec.json.encode({"vantage": "canary", "host": "h", "zone": "az1", "operation": "write", "table": "t"})
-    assert msgspec.json.decode(told, type=Series).software_version is None
+    encoded = msgspec.json.encode({"vantage": "canary", "host": "h", "zone": "az1", "operation": "write", "table": "t"})
+    assert msgspec.json.decode(encoded, type=Series).software_version is None
     entry = msgspec.json.encode({"cursor": 1, "received_at": 1.0, "host": "h", "zone": "az1", "vantage": "canary"})
     assert msgspec.json.decode(entry, type=FeedEntry).fates == ()
 
 
-def test_a_routers_page_says_what_it_runs_and_another_version_is_no_restart() -> None:
+def test_a_routers_page_gives_its_version_and_a_new_version_is_no_restart() -> None:
     """The start time tells a restart; a build that changes under the same start has lost no counter."""
     before, after = (read(page(version, 5.0), "store_requests_total") for version in ("2.0.0", "2.1.0"))
     assert (before.version, after.version) == ("2.0.0", "2.1.0")

@@ -25,7 +25,7 @@ class FakeServer:
         self.restart()
 
     def restart(self) -> None:
-        """Counters begin at nought."""
+        """Reset the counters to zero."""
         registry = CollectorRegistry()
         self.requests = Counter(
             "store_requests", "requests", ["table", "operation", "endpoint", "outcome"], registry=registry
@@ -68,7 +68,7 @@ async def entries_of(client: Client) -> list[FeedEntry]:
         return codec.decode_feed(await answer.read())
 
 
-def told_of(entries: list[FeedEntry], target: str) -> list[str]:
+def states_of(entries: list[FeedEntry], target: str) -> list[str]:
     return sorted({t.detail for e in entries for t in e.targets if t.target == target})
 
 

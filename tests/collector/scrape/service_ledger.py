@@ -23,13 +23,13 @@ class Ledger:
         self.counts: Counts = {}
 
     def read(self, text: str, *, is_written: bool = True) -> ScrapeResult:
-        """What the next answer says; it is added up once it is written."""
+        """Read the next response, and add up its counts once they are written."""
         self.at += 2
-        said = self.server.read(text, self.at)
+        result = self.server.read(text, self.at)
         if is_written:
-            said.commit()
-            for reading in said.readings:
+            result.commit()
+            for reading in result.readings:
                 part = self.counts.setdefault(reading.series.table, {})
                 for outcome, count in reading.counts.items():
                     part[outcome.value] = part.get(outcome.value, 0) + count
-        return said
+        return result

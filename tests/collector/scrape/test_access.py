@@ -112,7 +112,7 @@ def test_only_buckets_wholly_above_the_limit_are_slow(limit_ms, slow):
         ("latency", "ms", 5000, 1),
     ],
 )
-def test_the_unit_of_a_histogram(name, setting, largest, expected):
+def test_the_unit_of_a_histogram_is_recognised(name, setting, largest, expected):
     counters = CountedRequests(total="a", bad='code="500"', duration=name, duration_unit=setting)
     assert unit_ms(counters, [1, largest, float("inf")]) == expected
 

@@ -20,12 +20,12 @@ process_start_time_seconds 1764000000.5
 """
 
 
-def page(life: str = "a", **values: float) -> ScrapedPage:
-    return ScrapedPage((life,), values)
+def page(identity: str = "a", **values: float) -> ScrapedPage:
+    return ScrapedPage((identity,), values)
 
 
 def test_only_the_wanted_family_is_read() -> None:
-    """Counters of the family with their labels as written; start time and build say which life it is."""
+    """Labels are kept as written. The start time and the build identify the process."""
     read = exposition.read(PAGE, ROUTER_FAMILY)
     assert list(read.counters.values()) == [12.0, 1000.0]
     assert len(read.identity_lines) == 2
@@ -53,21 +53,21 @@ def test_the_first_page_is_a_baseline() -> None:
 
 
 def test_growth_is_the_difference() -> None:
-    """Counters that stand still are not told; new ones began at nought."""
+    """Unchanged counters are not reported, and new ones began at zero."""
     assert deltas.increases(page(a=100, b=5), page(a=103, b=5, c=2)) == {"a": 3, "c": 2}
 
 
 def test_after_a_restart_the_value_is_the_growth() -> None:
-    """Another life means that every counter began at nought, even one that is higher than before."""
+    """After a restart every counter began at zero, even one that is now higher than before."""
     assert deltas.increases(page("a", a=100, b=1), page("b", a=120, b=4)) == {"a": 120, "b": 4}
 
 
-def test_most_counters_lower_is_a_restart_too() -> None:
+def test_most_counters_falling_is_a_restart_too() -> None:
     """A page without a start time shows a restart by its values."""
     assert deltas.increases(page(a=100, b=100, c=1), page(a=7, b=8, c=2)) == {"a": 7, "b": 8, "c": 2}
 
 
-def test_one_counter_lower_is_a_table_made_anew() -> None:
+def test_one_counter_falling_is_a_recreated_table() -> None:
     """A table deleted and created again must not make the whole past count twice."""
     assert deltas.increases(page(a=100, b=100, c=100), page(a=1, b=101, c=100)) == {"a": 1, "b": 1}
 
@@ -77,7 +77,7 @@ def test_a_counter_that_is_not_a_number_counts_nothing() -> None:
     assert deltas.increases(page(a=1, b=1), page(a=float("nan"), b=float("inf"))) == {}
 
 
-def test_a_counter_that_is_missing_for_once_goes_on_where_it_was() -> None:
+def test_a_counter_that_is_missing_once_continues_from_its_last_value() -> None:
     """A page that leaves it out, or says NaN, does not make its past count again; a restart does not revive it."""
     before = deltas.next_baseline(None, page(a=100, b=7))
     for gap in (page(b=8), page(a=float("nan"), b=8)):

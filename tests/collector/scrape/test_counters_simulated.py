@@ -13,10 +13,10 @@ NAMES = ("a", "b", "c", "d")
 
 @dataclass
 class Server:
-    """Counts requests of four tables; restarts, and makes tables anew. ``tells``: its page shows the start time."""
+    """Counts requests of four tables, restarts, and recreates tables. With ``has_start_time``, its page shows the start time."""
 
-    tells: bool
-    lives: int = 1
+    has_start_time: bool
+    starts: int = 1
     counts: dict[str, int] = field(default_factory=dict)
     before: ScrapedPage | None = None
     happened: int = 0
@@ -30,19 +30,19 @@ class Server:
         self.happened += times
 
     def restart(self) -> None:
-        """Counters begin at nought."""
-        self.lives += 1
+        """Reset the counters to zero."""
+        self.starts += 1
         self.counts, self.seen = {}, {}
 
-    def make_anew(self, name: str) -> None:
-        """A table is deleted and created: its counter begins at nought, the others go on."""
+    def recreate(self, name: str) -> None:
+        """Delete and create a table, which resets only its counter."""
         self.counts.pop(name, None)
         self.seen.pop(name, None)
 
     def scrape(self) -> None:
         """Look, and count what grew."""
-        life = (f"process_start_time_seconds {self.lives}",) if self.tells else ()
-        page = ScrapedPage(life, {name: float(value) for name, value in self.counts.items()})
+        identity = (f"process_start_time_seconds {self.starts}",) if self.has_start_time else ()
+        page = ScrapedPage(identity, {name: float(value) for name, value in self.counts.items()})
         first = self.before is None
         self.counted += sum(deltas.increases(self.before, page).values())
         if first:
@@ -55,7 +55,7 @@ class Server:
 requests = st.tuples(st.just("request"), st.sampled_from(NAMES), st.integers(1, 50))
 scrapes = st.just(("scrape",))
 restarts = st.just(("restart",))
-anew = st.tuples(st.just("make_anew"), st.sampled_from(NAMES))
+recreations = st.tuples(st.just("recreate"), st.sampled_from(NAMES))
 
 
 def play(server: Server, steps: list[tuple[object, ...]]) -> Server:
@@ -67,28 +67,31 @@ def play(server: Server, steps: list[tuple[object, ...]]) -> Server:
 
 
 @given(st.lists(st.one_of(requests, requests, scrapes, restarts)))
-def test_over_restarts_all_that_a_page_has_shown_is_counted_once(steps: list[tuple[object, ...]]) -> None:
-    """Lost is only what happened between the last look and the restart."""
-    server = play(Server(tells=True), steps)
+def test_across_restarts_everything_scraped_is_counted_once(steps: list[tuple[object, ...]]) -> None:
+    """Only what happened between the last scrape and the restart is lost."""
+    server = play(Server(has_start_time=True), steps)
     assert server.counted == server.expected <= server.happened
 
 
 @given(st.lists(st.one_of(requests, requests, scrapes)))
 def test_without_restarts_nothing_is_lost(steps: list[tuple[object, ...]]) -> None:
     """Missed scrapes change nothing: the next one that comes brings it all."""
-    server = play(Server(tells=False), steps)
+    server = play(Server(has_start_time=False), steps)
     assert server.counted == server.happened
 
 
-@given(st.lists(st.one_of(requests, requests, scrapes, restarts, anew)))
-def test_tables_made_anew_never_count_the_past_again(steps: list[tuple[object, ...]]) -> None:
-    """However many at once, when the page tells the start time; a counter that has overtaken itself shows less, never more."""
-    server = play(Server(tells=True), steps)
+@given(st.lists(st.one_of(requests, requests, scrapes, restarts, recreations)))
+def test_recreated_tables_never_count_their_history_again(steps: list[tuple[object, ...]]) -> None:
+    """This holds if the page has a start time.
+
+    A counter that has passed its old value is undercounted, never overcounted.
+    """
+    server = play(Server(has_start_time=True), steps)
     assert server.counted <= server.happened
 
 
 @given(st.lists(st.one_of(requests, requests, scrapes, restarts)))
 def test_a_page_without_start_time_never_counts_twice_over_restarts(steps: list[tuple[object, ...]]) -> None:
     """A restart that the values do not show costs a part of the growth."""
-    server = play(Server(tells=False), steps)
+    server = play(Server(has_start_time=False), steps)
     assert server.counted <= server.happened

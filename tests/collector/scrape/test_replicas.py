@@ -105,7 +105,7 @@ def test_a_first_failover_to_a_busy_standby_counts_no_past(standby):
     assert balancer.problem == ""
 
 
-def test_without_a_start_time_only_the_first_of_several_rushes_is_lost():
+def test_without_a_start_time_only_the_first_of_several_surges_is_lost():
     replica = Replica(100_000, 1200)
     balancer = Balancer(replica)
     for _ in range(3):
@@ -150,7 +150,7 @@ def test_a_rolling_deployment_of_three_replicas_counts_nothing_twice(seed):
     assert good == 10 * bad
 
 
-def test_the_cpu_time_gives_away_twins_with_equal_counts():
+def test_the_cpu_time_reveals_twins_with_equal_counts():
     twins = [Replica(1000, 5, f"{START} 900\nprocess_cpu_seconds_total {cpu}") for cpu in (7.1, 7.3)]
     balancer = Balancer(*twins)
     assert balancer.scrape(5) == (0, 0)

@@ -16,7 +16,7 @@ from collector.config import CollectorConfig
 from collector.scrape import scraper
 from tests.collector.samples import running
 from tests.collector.scrape.counter_support import sums, watched
-from tests.collector.scrape.fake_server import FakeServer, counted, eventually, told_of
+from tests.collector.scrape.fake_server import FakeServer, counted, eventually, states_of
 from tests.dashboards.peers import prometheus
 
 
@@ -27,7 +27,7 @@ class Shop(FakeServer):
     answers = 0
 
     def restart(self) -> None:
-        """Counters begin at nought."""
+        """Reset the counters to zero."""
         self.registry = CollectorRegistry()
         self.requests = Counter("shop_requests", "requests", ["route", "code"], registry=self.registry)
 
@@ -48,7 +48,7 @@ class Shop(FakeServer):
 async def test_growth_of_two_replicas_reaches_feed_and_ledger(
     config_of: Callable[..., CollectorConfig], form: Callable[[CollectorRegistry], bytes]
 ) -> None:
-    """Each by its address and zone; what the service's check asks is left out."""
+    """Each is counted by its address and zone, without the check's own requests."""
     one, two = Shop(), Shop()
     one.form = two.form = form
     one.serve("200", 1000)
@@ -77,7 +77,7 @@ async def test_a_server_without_the_counter_is_unknown(
     shop = Shop()
     async with shop.up(), running(watched(config_of, scrape=f"127.0.0.1:{shop.port}", total="nowhere_total")) as client:
         name = f"shop/127.0.0.1:{shop.port}"
-        await eventually(client, lambda entries: told_of(entries, name) == ["no_such_counter"])
+        await eventually(client, lambda entries: states_of(entries, name) == ["no_such_counter"])
         _, (target,) = await client.get("/v1/targets")
         assert (target["up"], target["role"], target["detail"]) == (False, "server", "no_such_counter")
         async with asyncio.timeout(60):
@@ -87,12 +87,12 @@ async def test_a_server_without_the_counter_is_unknown(
                 await asyncio.sleep(0.05)
         assert (rows[0]["endpoint"], rows[0]["reason"]) == (name, "scrape_no_such_counter")
         shop.status = 401
-        await eventually(client, lambda entries: "http_401" in told_of(entries, name))
+        await eventually(client, lambda entries: "http_401" in states_of(entries, name))
 
 
 @pytest.mark.peer("prometheus")
 @pytest.mark.slow
-async def test_a_real_prometheus_tells_what_it_has_scraped(
+async def test_a_real_prometheus_delivers_what_it_has_scraped(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:
     """Two replicas that it scrapes, one of which restarts: no request is counted twice, and no past."""

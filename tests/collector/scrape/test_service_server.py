@@ -16,7 +16,7 @@ def page(counts: dict[tuple[str, int], float], started: float | None = 900.0) ->
     return f"{start}# TYPE shop_requests_total counter\n" + "\n".join(lines) + "\n"
 
 
-def test_growth_is_counted_by_part_and_failures_apart() -> None:
+def test_growth_is_counted_by_part_with_failures_separate() -> None:
     """The first page is a baseline; a customer's own mistake is good unless the user excludes it."""
     ledger, strict = Ledger(), Ledger(excluded='code=~"4.."')
     for one in (ledger, strict):
@@ -58,8 +58,7 @@ def test_every_way_to_write_a_sample_counts_the_same(line: str) -> None:
     assert ledger.counts == {"shop/a b": {"success": 4}}
 
 
-def test_what_was_not_written_comes_again() -> None:
-    """The ledger could not be written: the next page brings the same growth once more, and once only."""
+def test_growth_that_could_not_be_written_is_counted_once_later() -> None:
     ledger = Ledger()
     ledger.read(page({("/a", 200): 10}))
     ledger.read(page({("/a", 200): 15}), is_written=False)
@@ -81,7 +80,7 @@ def test_the_first_page_after_a_restart_counts_only_with_a_start_time(has_start:
 
 
 def test_processes_behind_a_load_balancer_count_once_each() -> None:
-    """Now the one answers, now the other: the past of neither is counted, and no growth twice."""
+    """They respond in turn. Neither's history is counted, and no growth is counted twice."""
     ledger = Ledger()
     for more in range(3):
         ledger.read(page({("/a", 200): 1000 + 10 * more}, 900.0))
@@ -90,7 +89,7 @@ def test_processes_behind_a_load_balancer_count_once_each() -> None:
 
 
 def test_a_server_without_the_counter_is_unknown_until_it_has_it() -> None:
-    """Its first request counts all the same. One that only announces the counter has nothing to count yet, and is well."""
+    """Its first request still counts. A server that only declares the counter is healthy."""
     ledger = Ledger()
     assert ledger.read("process_start_time_seconds 900\nother_total 5\n").problem == "no_such_counter"
     ledger.read(page({("/a", 200): 1}))
@@ -101,31 +100,31 @@ def test_a_server_without_the_counter_is_unknown_until_it_has_it() -> None:
 
 
 def test_labels_that_no_sample_has_are_a_problem_and_nothing_is_counted() -> None:
-    """Without the label of failures all would look well. ``!=""`` is for labels that only failures have."""
+    """Without the label for failures, everything would look healthy. ``!=""`` is for labels that only failures have."""
     for changes, missing in (({"part": "path"}, "path"), ({"bad": 'status=~"5.."'}, "status")):
         ledger = Ledger(**changes)
         ledger.read(page({("/a", 200): 1}))
-        said = ledger.read(page({("/a", 200): 5}))
-        assert (said.problem, said.detail, ledger.counts) == ("no_such_label", missing, {})
+        result = ledger.read(page({("/a", 200): 5}))
+        assert (result.problem, result.detail, ledger.counts) == ("no_such_label", missing, {})
     ledger = Ledger(bad='error!=""')
     assert ledger.read(page({("/a", 200): 1})).problem == ""
 
 
-def test_only_what_total_means_is_counted() -> None:
+def test_only_requests_that_match_total_are_counted() -> None:
     ledger = Ledger(total='shop_requests_total{code!="301"}')
     ledger.read(page({("/a", 200): 1, ("/a", 301): 1}))
     ledger.read(page({("/a", 200): 2, ("/a", 301): 9}))
     assert ledger.counts == {"shop/a": {"success": 1}}
 
 
-def test_what_checks_ask_is_left_to_the_canaries() -> None:
+def test_requests_of_checks_are_left_to_the_canaries() -> None:
     ledger = Ledger(asked=["/health", "/"])
     ledger.read(page({("/health", 200): 1, ("/", 200): 1, ("/a", 200): 1}))
     ledger.read(page({("/health", 200): 9, ("/", 200): 9, ("/a", 200): 9}))
     assert ledger.counts == {"shop/a": {"success": 8}}
 
 
-def test_parts_beyond_the_bound_are_counted_together_and_told() -> None:
+def test_parts_beyond_the_limit_are_counted_together_and_reported() -> None:
     """Routes with ids in them; requests without a route are there, too."""
     ledger = Ledger()
     ledger.read(page({}))

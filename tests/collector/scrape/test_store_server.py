@@ -11,7 +11,7 @@ from collector.scrape import scraper as servers
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.samples import running
-from tests.collector.scrape.fake_server import FakeServer, counted, entries_of, eventually, told_of
+from tests.collector.scrape.fake_server import FakeServer, counted, entries_of, eventually, states_of
 
 
 def scraping(config_of: Callable[..., CollectorConfig], *ports: int) -> CollectorConfig:
@@ -22,7 +22,7 @@ def scraping(config_of: Callable[..., CollectorConfig], *ports: int) -> Collecto
     return config_of(scrape=targets, scrape_interval_seconds=0.05, scrape_timeout_seconds=0.2)
 
 
-def told(entries: list[FeedEntry]) -> list[tuple[bool, str]]:
+def server_states(entries: list[FeedEntry]) -> list[tuple[bool, str]]:
     return [(t.up, t.detail) for e in entries for t in e.targets]
 
 
@@ -51,7 +51,7 @@ async def test_growth_since_the_first_scrape_becomes_readings(config_of: Callabl
         assert sum(r.counts[Outcome.SUCCESS] for r in rows if Outcome.SUCCESS in r.counts) == 10
 
 
-async def test_a_server_that_falls_silent_is_told_at_the_change(config_of: Callable[..., CollectorConfig]) -> None:
+async def test_a_servers_state_is_reported_when_it_changes(config_of: Callable[..., CollectorConfig]) -> None:
     """Up, an error page, up again, gone: four states, one entry each, whatever the number of scrapes."""
     server = FakeServer()
     async with running(scraping(config_of, server.port)) as client:
@@ -61,7 +61,11 @@ async def test_a_server_that_falls_silent_is_told_at_the_change(config_of: Calla
             await server.scraped()
             server.status = 200
             await server.scraped()
-        states = told(await eventually(client, lambda entries: len(told(entries)) >= 4 and not told(entries)[-1][0]))
+        states = server_states(
+            await eventually(
+                client, lambda entries: len(server_states(entries)) >= 4 and not server_states(entries)[-1][0]
+            )
+        )
         assert [up for up, _ in states][-4:] == [True, False, True, False]
         assert "http_500" in [detail for _, detail in states]
         assert states[-1][1] in {"connect_refused", "connection_lost"}
@@ -93,23 +97,23 @@ async def test_scrapes_that_bring_nothing_are_unobserved(
             while sum(row["count"] for row in (await client.get(path))[1]) < 10:
                 await asyncio.sleep(0.05)
         rows = (await client.get(path))[1]
-        asked = (await client.get("/metrics"))[1]
+        metrics = (await client.get("/metrics"))[1]
     assert {(row["host"], row["zone"], row["endpoint"], row["operation"], row["reason"]) for row in rows} == {
         ("collector", "az1", "az1-router-2", "check", "scrape_connect_refused")
     }
-    failed = float(asked.split('collector_scrapes_total{result="connect_refused"} ')[1].split()[0])
+    failed = float(metrics.split('collector_scrapes_total{result="connect_refused"} ')[1].split()[0])
     assert sum(row["count"] for row in rows) <= failed
 
 
-async def test_an_old_page_is_a_silent_server(
+async def test_a_stale_page_counts_as_a_silent_server(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A page whose Date stands still is served by something else than the server; its counts are not believed until it moves on."""
+    """A page whose Date does not advance comes from a cache, so its counts are ignored until it does."""
     monkeypatch.setattr(servers, "FROZEN_SECONDS", 0.2)
     server = FakeServer()
     server.date = "Tue, 24 Nov 2026 12:00:00 GMT"
     async with server.up(), running(scraping(config_of, server.port)) as client:
-        await eventually(client, lambda entries: "stale_page" in told_of(entries, "az1-router-1"))
+        await eventually(client, lambda entries: "stale_page" in states_of(entries, "az1-router-1"))
         server.serve("success", 5)
         await server.scraped(3)
         assert counted(await entries_of(client)) == {}
@@ -124,9 +128,9 @@ async def test_a_hanging_or_foreign_page_is_a_silent_server(config_of: Callable[
     hang = await asyncio.get_running_loop().create_server(asyncio.Protocol, "127.0.0.1", 0)
     port = hang.sockets[0].getsockname()[1]
     async with good.up(), running(scraping(config_of, good.port, port)) as client:
-        await eventually(client, lambda entries: told_of(entries, "az1-router-2") == ["timeout"])
+        await eventually(client, lambda entries: states_of(entries, "az1-router-2") == ["timeout"])
         await good.scraped(3)
-        assert "" in told_of(await entries_of(client), "az1-router-1")  # and maybe, on a busy machine, a timeout
+        assert "" in states_of(await entries_of(client), "az1-router-1")  # and maybe, on a busy machine, a timeout
     hang.close()
 
 

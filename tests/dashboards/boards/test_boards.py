@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[3]
 BOARD = BOARDS["region-now"]
 
 
-def test_the_dashboards_are_in_order() -> None:
+def test_the_dashboards_are_valid_and_current() -> None:
     """Rules kept, PromQL parses, the checked-in JSON is what the code makes."""
     assert check() == []
 
@@ -32,7 +32,7 @@ def test_a_build_writes_the_boards_that_are_checked_in(tmp_path: Path) -> None:
 
 
 def test_a_stale_file_is_found(tmp_path: Path) -> None:
-    """And the problem names the command that mends it."""
+    """The message names the command that regenerates it."""
     assert any("fivenines dashboards build" in problem for problem in check(tmp_path))
 
 
@@ -64,8 +64,7 @@ def broken(**changes: Any) -> dict[str, Any]:
         (copy.deepcopy(BOARD) | {"editable": True}, "edited by hand"),
     ],
 )
-def test_a_badly_made_dashboard_is_named(dashboard: dict[str, Any], problem: str) -> None:
-    """Each rule has teeth."""
+def test_each_dashboard_rule_catches_a_violation(dashboard: dict[str, Any], problem: str) -> None:
     assert any(problem in found for found in lint(dashboard))
 
 
@@ -83,7 +82,7 @@ def test_a_bad_expression_is_named(promql: str, problem: str) -> None:
     assert any(problem in found for found in lint_expression(promql))
 
 
-def test_the_judgements_metrics_are_documented() -> None:
+def test_the_alarm_engines_metrics_are_documented() -> None:
     """Every cfa metric that a query names stands in docs/reference/metrics.md."""
     text = json.dumps(BOARDS)
     named = set(re.findall(r"\bcfa_[a-z_]+", text))

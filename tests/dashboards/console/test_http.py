@@ -12,10 +12,10 @@ import pytest
 
 from dashboards.console.engine_client import FRESH_SECONDS
 from tests.dashboards import sample_services, samples
-from tests.dashboards.conftest import Running, console
+from tests.dashboards.conftest import RunningConsole, console
 from tests.timing import stopwatch
 
-Start = Callable[[str], AbstractAsyncContextManager[Running]]
+Start = Callable[[str], AbstractAsyncContextManager[RunningConsole]]
 
 
 async def get(url: str) -> tuple[int, str, dict[str, str]]:
@@ -24,7 +24,7 @@ async def get(url: str) -> tuple[int, str, dict[str, str]]:
         return response.status, await response.text(), {str(name): value for name, value in response.headers.items()}
 
 
-async def test_health_follows_the_judgement(start: Start) -> None:
+async def test_health_follows_the_alarm_engine(start: Start) -> None:
     """200 when it is ready, else 503 and its reason."""
     async with start("starting") as running:
         status, text, _ = await get(f"{running.url}/api/health")
@@ -34,8 +34,8 @@ async def test_health_follows_the_judgement(start: Start) -> None:
         assert (await get(f"{running.url}/api/health"))[0] == 200
 
 
-async def test_a_hanging_judgement_does_not_hang_the_console(start: Start) -> None:
-    """Health and page answer within the patience, and say why."""
+async def test_a_hanging_engine_does_not_hang_the_console(start: Start) -> None:
+    """Health and the page respond within the timeout, and give the reason."""
     async with start("well") as running:
         running.fake.hang = True
         waited = stopwatch()
@@ -48,20 +48,20 @@ async def test_a_hanging_judgement_does_not_hang_the_console(start: Start) -> No
         assert "No alarm engine" in page
 
 
-async def test_a_missing_judgement_is_said(start: Start) -> None:
+async def test_a_missing_engine_is_reported(start: Start) -> None:
     """Nothing listens there: 503 from health and JSON, a page that says so."""
     async with start("well") as running:
         running.fake.answers["status"] = {"at": "not a number"}
         assert "is not understood" in (await get(f"{running.url}/"))[1]
 
 
-async def test_many_browsers_cost_one_question(start: Start) -> None:
-    """A hundred askers at once make one request upstream, or one each time that the last answer is no longer fresh."""
+async def test_many_browsers_share_one_upstream_request(start: Start) -> None:
+    """A hundred concurrent clients cause one request, and another only when its response is stale."""
     async with start("well") as running:
         began = time.monotonic()
         answers = await asyncio.gather(*(get(f"{running.url}/api/status") for _ in range(100)))
         assert {status for status, _, _ in answers} == {200}
-        assert running.fake.asked["/v1/status"] <= 2 + (time.monotonic() - began) // FRESH_SECONDS
+        assert running.fake.requests["/v1/status"] <= 2 + (time.monotonic() - began) // FRESH_SECONDS
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ async def test_the_page_is_complete_without_javascript(start: Start, name: str, 
         assert "onclick" not in page
 
 
-async def test_the_incident_has_a_page_of_its_own(start: Start) -> None:
+async def test_an_incident_has_its_own_page(start: Start) -> None:
     """With examples and their request ids; an unknown one is 404."""
     async with start("zone_down") as running:
         status, page, _ = await get(f"{running.url}/incidents/{samples.INCIDENT_ID}")
@@ -130,17 +130,17 @@ async def test_everything_is_escaped() -> None:
     "path", ["/api/incidents?state=open%0d%0aX:1", "/api/status?x=1", "/api/pages?since=" + "9" * 65]
 )
 async def test_odd_queries_are_refused(start: Start, path: str) -> None:
-    """400 that names the parameter, counted, and nothing is asked upstream."""
+    """The response is a counted 400 that names the parameter, and nothing is sent upstream."""
     async with start("well") as running:
         status, text, _ = await get(running.url + path)
         assert status == 400
         assert "parameter" in text
-        assert not running.fake.asked
+        assert not running.fake.requests
         assert 'console_refused_total{reason="query"} 1.0' in (await get(f"{running.url}/metrics"))[1]
 
 
-async def test_json_is_passed_on_as_it_is(start: Start) -> None:
-    """The judgement's own words, with the known parameters."""
+async def test_json_is_passed_on_unchanged(start: Start) -> None:
+    """Only known parameters are forwarded."""
     async with start("zone_down") as running:
         status, text, headers = await get(f"{running.url}/api/incidents?state=open")
         assert (status, samples.INCIDENT_ID in text) == (200, True)

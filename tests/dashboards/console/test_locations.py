@@ -37,12 +37,12 @@ async def test_the_page_of_locations_gives_states_problems_and_remedies() -> Non
 
 async def test_a_silent_location_is_on_the_first_screen_and_is_never_all_healthy() -> None:
     fleet = Fleet(at=NOW, locations=(healthy("<b>az1", NOW, state="silent"), healthy("az2", NOW)))
-    calm, bad = [
+    quiet, bad = [
         (await pages(state | {"fleet": fleet}, "/"))[0]
         for state in (samples.state("well"), sample_services.bad_night())
     ]
-    assert "All healthy" not in calm
-    assert "Monitoring works" not in calm
+    assert "All healthy" not in quiet
+    assert "Monitoring works" not in quiet
     assert bad.index("Location &lt;b&gt;az1 is silent") < bad.index('id="services"')
 
 

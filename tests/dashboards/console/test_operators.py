@@ -13,8 +13,7 @@ def cards(name: str) -> list[incident.IncidentCard]:
     return [incident.card(read(one, Incident), samples.NOW, "UTC") for one in samples.state(name)["open"]]
 
 
-def test_a_card_says_who_took_it_or_that_nobody_did() -> None:
-    """At 3 a.m. the first question after "what" is "does somebody have it?"."""
+def test_a_card_says_who_acknowledged_it_or_that_nobody_did() -> None:
     taken, muted = cards("operated")
     assert [chip for card in (taken, muted) for chip in card.chips] == [
         "acknowledged by bob, 15:59:48",

@@ -21,15 +21,15 @@ def listed(rows: list[Any], *incidents: Any) -> Services:
     return convert(listing(state("well") | {"services": rows, "open": incidents}, ""), Services)
 
 
-@pytest.mark.parametrize(("troubled", "well", "rows"), [(0, 1, 1), (1, 19, 20), (0, 21, 4), (2, 19, 2), (7, 99, 7)])
-def test_only_well_services_fold(troubled: int, well: int, rows: int) -> None:
+@pytest.mark.parametrize(("troubled", "healthy", "rows"), [(0, 1, 1), (1, 19, 20), (0, 21, 4), (2, 19, 2), (7, 99, 7)])
+def test_only_healthy_services_are_folded_away(troubled: int, healthy: int, rows: int) -> None:
     """And the screen is never left without a row."""
-    services = [Service(name="a")] * troubled + [Service(name="b", state="ok")] * well
+    services = [Service(name="a")] * troubled + [Service(name="b", state="ok")] * healthy
     shown, folded = overview.split_rows(Services(at=NOW, services=services[:20], total=len(services)))
     assert (len(shown), [*shown, *folded]) == (rows, services[:20])
 
 
-def test_the_headline_is_the_page_that_nobody_attends_to() -> None:
+def test_the_headline_is_the_unacknowledged_page() -> None:
     """Without an incident, a service without data is named instead of "All healthy"."""
     others = outage(NOW, acknowledged_by="ops"), outage(NOW, severity="ticket")
     assert overview.headline(listed([], *others, outage(NOW, id="new")), None).incident.id == "new"
@@ -45,7 +45,7 @@ def test_the_headline_says_why_there_is_no_data() -> None:
 
 
 def test_a_collector_that_does_not_answer_is_named() -> None:
-    """With its reason; one that answers is not."""
+    """The reason is shown too."""
     feeds = [{"url": "http://one", "ok": True}, {"url": "http://two", "error": "disk full"}]
     found = overview.problems(convert({"ready": True, "feeds": feeds}, Monitoring))
     assert found == ["Collector http://two does not respond: disk full"]
@@ -63,14 +63,18 @@ def test_a_collector_that_does_not_answer_is_named() -> None:
     ],
 )
 def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
-    """Nor is a rest shown as nothing."""
+    """Nor is a small remainder shown as zero."""
     assert words in overview.budget(Service(name="a", budget_remaining=left), NOW).replace("\u202f", " ")
 
 
 def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     """The line stops where nothing was measured, and an incident of no length still shows."""
-    spells = [IncidentSpan(start=10, end=10, severity="ticket"), IncidentSpan(start=75), IncidentSpan(start=-9, end=-1)]
-    graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=spells), 0.99)
+    incidents = [
+        IncidentSpan(start=10, end=10, severity="ticket"),
+        IncidentSpan(start=75),
+        IncidentSpan(start=-9, end=-1),
+    ]
+    graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=incidents), 0.99)
     assert graph.lines == {"availability": "M0.0,0 12.5,0H25.0M50.0,0 62.5,0 87.5,75H100.0"}
     assert graph.bands == [
         graphs.Band("unknown", 25, 25),

@@ -28,7 +28,7 @@ def known(name: str, **changes: Any) -> SimpleNamespace:
     )
 
 
-def judged(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
+def banner_of(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
     return banner.choose_banner(state.status, problem, state.open_incidents, state.closed_incidents)
 
 
@@ -41,36 +41,33 @@ def judged(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
         ("no_data", "unknown", "No data for 14 s"),
     ],
 )
-def test_the_banner_says_the_state(name: str, mood: str, title: str) -> None:
-    """Each state has its own sentence."""
-    told = judged(known(name))
-    assert (told.mood, told.title) == (mood, title)
+def test_the_banner_has_a_sentence_for_each_state(name: str, mood: str, title: str) -> None:
+    shown = banner_of(known(name))
+    assert (shown.mood, shown.title) == (mood, title)
 
 
-def test_an_unreachable_judgement_makes_everything_the_past() -> None:
-    """What was well is not shown as well when nobody says so any more."""
-    told = judged(known("well"), "cannot be reached")
-    assert told.mood == "unknown"
-    assert "cannot be reached" in told.detail
+def test_nothing_is_shown_as_healthy_while_the_engine_is_unreachable() -> None:
+    shown = banner_of(known("well"), "cannot be reached")
+    assert shown.mood == "unknown"
+    assert "cannot be reached" in shown.detail
 
 
-def test_blind_cells_are_not_all_well() -> None:
-    """A region of which a third is not seen is not called well."""
-    told = judged(known("well", matrix=samples.matrix({"az1": (0, 0)})))
-    assert told.mood == "warn"
-    assert "24 of 72" in told.detail
+def test_a_region_with_unobserved_cells_is_not_shown_as_healthy() -> None:
+    shown = banner_of(known("well", matrix=samples.matrix({"az1": (0, 0)})))
+    assert shown.mood == "warn"
+    assert "24 of 72" in shown.detail
 
 
-def test_what_is_asked_and_has_never_answered_is_red() -> None:
+def test_a_probed_cell_that_has_never_responded_is_red() -> None:
     """Nothing failed either: a table may be missing, or the canary's key."""
     state = known("well")
     assert state.status is not None
     silent = Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
     status = msgspec.structs.replace(state.status, matrix=[*state.status.matrix, silent], ready=False)
-    told = banner.choose_banner(status, None, ())
-    assert (told.mood, told.title) == ("failing", "carts has never responded")
+    shown = banner.choose_banner(status, None, ())
+    assert (shown.mood, shown.title) == ("failing", "carts has never responded")
     (page, *_) = known("zone_down").open_incidents
-    assert banner.choose_banner(status, None, [replace(page, severity="ticket")]) == told
+    assert banner.choose_banner(status, None, [replace(page, severity="ticket")]) == shown
     assert banner.choose_banner(status, None, [page]).title == "1 incident"
     just_begun = msgspec.structs.replace(silent, unobserved=2)
     assert banner.choose_banner(msgspec.structs.replace(status, matrix=[just_begun]), None, ()).title.startswith(
@@ -78,56 +75,55 @@ def test_what_is_asked_and_has_never_answered_is_red() -> None:
     )
 
 
-def test_cells_that_are_asked_seldom_are_waited_for_and_not_missed() -> None:
-    """After a zone's return those that are asked every half minute have no answer yet: that is said, and no warning."""
+def test_rarely_probed_cells_are_awaited_without_a_warning() -> None:
+    """After a zone's return, cells that are probed every half minute have no result yet."""
     cells = samples.matrix({})
     nothing = {"good": 0, "bad": 0, "verdict": "unobserved"}
     waiting = [cell | nothing | {"due_in_seconds": due} for cell, due in zip(cells, (40.0, 40.0, 55.0), strict=False)]
-    told = judged(known("well", matrix=[*waiting, *cells[3:]]))
-    assert told.mood == "healthy"
-    assert "69 of 72 cells" in told.detail
-    assert "3 rarely probed ones are due within 55 s" in told.detail
+    shown = banner_of(known("well", matrix=[*waiting, *cells[3:]]))
+    assert shown.mood == "healthy"
+    assert "69 of 72 cells" in shown.detail
+    assert "3 rarely probed ones are due within 55 s" in shown.detail
 
 
-def test_failures_without_incident_are_told() -> None:
+def test_failures_without_an_incident_are_mentioned() -> None:
     """A few failures are neither hidden nor called an incident."""
-    told = judged(known("well", matrix=samples.matrix({"az3": (29, 1)})))
-    assert (told.mood, told.title) == ("warn", "No incident, a few failures")
+    shown = banner_of(known("well", matrix=samples.matrix({"az3": (29, 1)})))
+    assert (shown.mood, shown.title) == ("warn", "No incident, a few failures")
 
 
-def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> None:
+def test_failures_of_an_incident_that_has_just_closed_are_attributed_to_it() -> None:
     """What was paged a minute ago is not called "not enough for an alarm"; what closed earlier explains nothing."""
     state = known("well", matrix=samples.matrix({"az3": (29, 1)}))
     incident_over = read(samples.incident(state="closed", closed_at=samples.NOW - 20), Incident)
-    told = banner.choose_banner(state.status, None, (), [incident_over])
-    assert told.title == "An incident was just resolved"
-    assert told.detail.startswith("store: down in zone az1; ")
+    shown = banner.choose_banner(state.status, None, (), [incident_over])
+    assert shown.title == "An incident was just resolved"
+    assert shown.detail.startswith("store: down in zone az1; ")
     long_over = replace(incident_over, closed_at=samples.NOW - 61)
     taken_in = replace(incident_over, folded_into="i-other")
     assert banner.choose_banner(state.status, None, (), [long_over, taken_in]).title == "No incident, a few failures"
 
 
-def test_a_calm_minute_after_a_bad_one_says_so() -> None:
-    """All healthy now, and the last five minutes were not."""
-    told = judged(known("well", availability=samples.availability(96)))
-    assert told.mood == "healthy"
-    assert told.detail.endswith("Over the last 5 minutes, reads and writes are below the objective.")
+def test_a_healthy_minute_after_a_bad_one_mentions_both() -> None:
+    shown = banner_of(known("well", availability=samples.availability(96)))
+    assert shown.mood == "healthy"
+    assert shown.detail.endswith("Over the last 5 minutes, reads and writes are below the objective.")
 
 
 def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
     """Nobody was paged, and the banner says so."""
     state = known("zone_down")
     tickets = [replace(i, severity="ticket") for i in state.open_incidents]
-    told = banner.choose_banner(state.status, None, tickets)
-    assert (told.mood, told.title) == ("warn", "1 ticket")
-    assert "Nobody was paged" in told.detail
+    shown = banner.choose_banner(state.status, None, tickets)
+    assert (shown.mood, shown.title) == ("warn", "1 ticket")
+    assert "Nobody was paged" in shown.detail
 
 
 @given(
     good=st.integers(0, 1000), bad=st.integers(0, 1000),
     verdict=st.sampled_from(["ok", "breach", "not_enough_evidence", "unobserved", "something_new"]),
 )  # fmt: skip
-def test_what_nobody_observed_is_never_green(good: int, bad: int, verdict: str) -> None:
+def test_unobserved_data_is_never_green(good: int, bad: int, verdict: str) -> None:
     """A tile or window is green only with results and the verdict ok. A tile is also green with a few successes alone."""
     cell = Cell(zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad)
     window = Window(good=good, bad=bad, verdict=verdict)
@@ -145,7 +141,7 @@ def test_an_unknown_cell_is_unobserved() -> None:
     assert {tile.verdict for line in card.lines for tile in line.tiles} == {"unobserved"}
 
 
-def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
+def test_cells_that_are_not_planned_are_not_shown_as_unobserved() -> None:
     """A check has one line, and neither it nor the store's endpoints are missed where they have no place."""
     store = known("well").status.matrix  # type: ignore[union-attr]
     shop = Cell(zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0)
@@ -178,22 +174,21 @@ def test_budget_groups_follow_the_scopes() -> None:
     assert groups[1].rows[0].left_text == "overspent"
 
 
-def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
-    """Both the service of an hourly check and a table that no canary asks; the others say nothing."""
-    (well, *_) = samples.availability()
-    seldom = well | {"scope": {"service": "shop"}, "outage_seen_after_seconds": 3_600}
-    counted = well | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
-    status = samples.status(availability=[well | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
+def test_a_rarely_probed_service_shows_its_detection_delay() -> None:
+    """This applies to an hourly check and to a table that no canary probes."""
+    (healthy, *_) = samples.availability()
+    seldom = healthy | {"scope": {"service": "shop"}, "outage_seen_after_seconds": 3_600}
+    counted = healthy | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
+    status = samples.status(availability=[healthy | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
     parsed = known("well", **status).status
     groups = budget.build_groups([*parsed.availability, *parsed.seen_late])
-    said = {row.scope: row.late for group in groups for row in group.rows}
+    delays = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
-    assert said == {"local": "", "shop": f"{after} 1 h", "orders": f"{after} 5 h"}
-    assert describe_slow_detection(parsed) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
+    assert delays == {"local": "", "shop": f"{after} 1 h", "orders": f"{after} 5 h"}
+    assert describe_slow_detection(parsed) == f"shop reads, {delays['shop']}; orders reads, {delays['orders']}"
 
 
-def test_windows_say_n_and_what_is_missing() -> None:
-    """A window shows its n; without data it says no data."""
+def test_a_window_shows_its_count_or_no_data() -> None:
     some = budget.window_display(Window(good=9000, bad=0, verdict="not_enough_evidence"))
     assert some.note == "0 of 9\u202f000 failed"
     assert "too few requests" in some.title

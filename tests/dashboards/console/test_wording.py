@@ -16,8 +16,8 @@ def shown(text: str) -> Fraction:
 
 @given(st.floats(0, 1))
 @pytest.mark.parametrize("form", [wording.percent, wording.percent_short])
-def test_a_percentage_never_flatters(form: object, ratio: float) -> None:
-    """What is shown is never more than the truth, and 100 % is shown of exactly 1 only."""
+def test_a_percentage_is_never_rounded_up(form: object, ratio: float) -> None:
+    """100 % is shown only for exactly 1."""
     assert callable(form)
     text = form(ratio)
     assert shown(text) <= Fraction(repr(ratio))
@@ -47,7 +47,7 @@ def test_times_follow_the_time_zone() -> None:
 @pytest.mark.parametrize(
     ("ratio", "text"), [(0.0, "0"), (3e-7, "<0.01"), (0.0001, "0.01"), (0.99999, "99.99"), (1.0, "100")]
 )
-def test_a_small_share_is_not_nothing(ratio: float, text: str) -> None:
+def test_a_small_share_is_not_shown_as_zero(ratio: float, text: str) -> None:
     """One failure of three million requests is not "0.00 %" of them."""
     assert wording.small_percent(ratio) == f"{text}{wording.THIN}%"
 

@@ -31,7 +31,7 @@ def test_the_checked_in_rules_are_current(tmp_path: Path) -> None:
     }
 
 
-def test_outcomes_are_bad_here_as_everywhere() -> None:
+def test_the_rules_treat_the_same_outcomes_as_bad_as_the_engine() -> None:
     assert set(BAD) == {outcome.value for outcome in BAD_OUTCOMES}
 
 

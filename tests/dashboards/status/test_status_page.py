@@ -106,7 +106,7 @@ async def test_the_feed_is_valid_for_any_text_and_changes_only_with_its_entries(
     assert "&lt;script&gt;alert(1)" in feeds[1].findtext("entry/content", "", ATOM)
 
 
-async def test_nothing_says_that_all_is_well_above_a_notice(story):
+async def test_a_notice_is_never_shown_below_an_all_clear(story):
     story.run(60)
     story.act("notice", "n-1", text="Cards <fail>", services=("shop",))
     async with status_page(story, public_services=["shop"]) as site:

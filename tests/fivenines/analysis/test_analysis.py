@@ -64,20 +64,20 @@ OTHERS = [
 
 async def fill_ledger(folder: Path) -> None:
     """One whole day as a daily roll-up, some hours in Parquet only, some in both places, and open intervals."""
-    dice, world = random.Random(7), World(folder)
+    rng, world = random.Random(7), World(folder)
 
     def readings(*times: int) -> list[Reading]:
         return [
             Reading(
                 series=series,
                 at=at,
-                counts={one: dice.randint(0, 3) for one in Outcome} | {Outcome.SUCCESS: dice.randint(500, 900)},
+                counts={one: rng.randint(0, 3) for one in Outcome} | {Outcome.SUCCESS: rng.randint(500, 900)},
             )
             for at in times
             for series in (*CHECKS, *OTHERS)
         ]
 
-    await world.hear(readings(MIDNIGHT - 300, MIDNIGHT + 900, MIDNIGHT + 9000, MIDNIGHT + DAY - 1))
+    await world.ingest(readings(MIDNIGHT - 300, MIDNIGHT + 900, MIDNIGHT + 9000, MIDNIGHT + DAY - 1))
     missed = Unobserved(
         endpoint="db",
         connection=Connection.FRESH,
@@ -105,7 +105,7 @@ async def fill_ledger(folder: Path) -> None:
     await world.writer.work(partial(Ledger.exclude, statement=exclusion))
     await world.seal(MIDNIGHT + DAY + 7200)
     await world.keep(NOW)
-    await world.hear(readings(WEEK.start - 1, WEEK.start, WEEK.end - 1, WEEK.end))
+    await world.ingest(readings(WEEK.start - 1, WEEK.start, WEEK.end - 1, WEEK.end))
     assert world.history.store.list("daily")
     await world.close()
     with contextlib.closing(sqlite3.connect(folder / "ledger.db")) as database, database:

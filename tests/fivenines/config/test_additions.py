@@ -67,7 +67,7 @@ def test_a_file_that_cannot_be_edited_safely_is_refused(text: str) -> None:
         add_to_config(text, {"shop": [URL]}, [])
 
 
-def test_a_notice_that_is_there_is_not_added_again() -> None:
+def test_an_existing_notify_entry_is_not_added_again() -> None:
     once = add_to_config("", {}, [HOOK])
     assert add_to_config(once, {}, [HOOK]) == once
 

@@ -210,7 +210,7 @@ services:
     assert config.origin.warnings == ()
 
 
-def test_a_shared_file_s_digest_covers_a_written_password():
+def test_a_shared_files_digest_covers_a_written_password():
     one, other = (centre(f"services: {{db: 'redis://:{word}@db.example'}}").cfa.inventory.digests for word in "ab")
     assert (one["local"] != other["local"], one["far"]) == (True, other["far"])
 
@@ -263,16 +263,16 @@ def test_an_older_canary_runs_the_checks_that_it_knows():
     assert reasons(result) == dict.fromkeys(newer, "canary_too_old")
 
 
-def test_an_assignment_cannot_set_the_canary_s_own_settings():
+def test_an_assignment_cannot_set_the_canarys_own_settings():
     own = CanaryConfig.model_fields.keys() - {name for names in SETTING_GROUPS.values() for name in names}
     assert own - {"zones", "hosts_per_zone", "checks", "endpoints", "inventory"} >= {
         "collectors",
         "spool",
         "admin_host",
     }
-    plumbing = {"collectors": ["http://other.example"]}
+    wiring = {"collectors": ["http://other.example"]}
     settings = assignment_for(centre("services: {ok: 'http://ok.example/'}"), "far").settings
-    settings |= plumbing | {"groups": {"general": {"settings": plumbing}}}
+    settings |= wiring | {"groups": {"general": {"settings": wiring}}}
     result = apply_assignment(Assignment(location="far", digest="d", settings=settings), {}, Permissions())
     assert (result.config.collectors, list(reasons(result))) == (CanaryConfig().collectors, ["ok"])
 
@@ -286,7 +286,7 @@ def test_an_assignment_cannot_set_the_canary_s_own_settings():
         "oauth2: {token_url: 'http://t.example/', client_id: a, client_secret_file: other/../state/token}",
     ],
 )
-def test_a_check_cannot_read_the_canary_s_token(setting, tmp_path, monkeypatch):
+def test_a_check_cannot_read_the_canarys_token(setting, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("state").mkdir()
     Path("other").mkdir()
@@ -339,7 +339,7 @@ def test_python_is_imported_only_once_it_is_allowed(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_the_canary_s_side_imports_nothing_of_the_centre():
+def test_the_canarys_side_imports_nothing_of_the_centre():
     code = "import sys, canary.joining.settings; print(*{name.partition('.')[0] for name in sys.modules})"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert {"fivenines", "cfa", "collector", "cluster", "numpy"}.isdisjoint(modules)

@@ -31,7 +31,7 @@ def shop(*checks: str) -> Config:
         ([(A, B), (f"{{get: {C}, name: shop-2}}", B)], ["shop-2", "shop"]),
     ],
 )
-def test_names_after_a_series_of_edits(versions: list[tuple[str, ...]], names: list[str]) -> None:
+def test_names_survive_a_series_of_edits(versions: list[tuple[str, ...]], names: list[str]) -> None:
     config = Config()
     for checks in versions:
         config = keep_check_names(shop(*checks), check_settings(config))

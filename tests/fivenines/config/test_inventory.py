@@ -59,7 +59,7 @@ def test_older_settings_and_services_without_checks_are_in_it() -> None:
     assert (older.objective, older.checks["port"].interval_seconds) == (0.99, 60)
 
 
-def test_built_in_defaults() -> None:
+def test_built_in_defaults_apply() -> None:
     shop = parse("services: {shop: 'http://shop.example/'}", "my.yaml").cfa.inventory.services["shop"]
     assert (shop.objective, shop.page_after_seconds, shop.quorum, shop.remind_seconds) == (0.9999, None, None, 3600)
     assert (shop.checks["shop"].interval_seconds, shop.checks["shop"].timeout_seconds) == (2, 2)

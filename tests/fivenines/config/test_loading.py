@@ -47,7 +47,7 @@ def test_an_error_names_file_line_key_and_what_would_be_right(text: str, expecte
     assert expected in problem(text)
 
 
-def test_every_problem_is_told_at_once() -> None:
+def test_every_problem_is_reported_at_once() -> None:
     """Two mistakes give two lines."""
     assert len(problem("cfa:\n  port: 0\n  region: [5]\n").splitlines()) == 2
 
@@ -82,8 +82,7 @@ def test_durations_are_read_as_people_write_them(text: str | float, seconds: flo
 
 
 @pytest.mark.parametrize("text", ["", "5", "s5", "1 0 s", "-5s", "5s5", "ten"])
-def test_what_is_no_duration_is_refused_with_an_example(text: str) -> None:
-    """A text that is not a duration is refused."""
+def test_an_invalid_duration_is_rejected_with_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="write it like"):
         parse_duration(text)
 

@@ -65,11 +65,11 @@ def test_a_request_with_a_body_is_sent_as_json_and_may_be_answered_with_201() ->
         ("{a: 1}", "expect_json", {"a": 1}),
     ],
 )
-def test_what_is_expected_is_told_by_its_form(expect: str, setting: str, value: object) -> None:
+def test_the_form_of_expect_decides_its_meaning(expect: str, setting: str, value: object) -> None:
     assert getattr(check(f"{{get: 'https://a.example/', expect: {expect}}}"), setting) == value
 
 
-def test_whatever_a_check_takes_can_stand_beside_the_short_words() -> None:
+def test_any_setting_of_a_check_can_be_given_beside_the_shorthand() -> None:
     """Also a whole check, as canary.checks takes it."""
     assert check("{get: 'https://a.example/', headers: {X-Canary: '1'}, pooled: true, name: mine}").name == "mine"
     assert check("{kind: tls, host: a.example, min_days: 30}").min_days == 30
@@ -81,8 +81,8 @@ def test_an_objective_is_read_as_people_write_it(text: str) -> None:
     assert config.cfa.objectives.tables == {"shop": 0.999}
 
 
-def test_each_zones_addresses_are_asked_in_place_of_the_names() -> None:
-    """Whatever can be asked at an address is; a check's own addresses win; a record has none."""
+def test_each_zones_addresses_are_probed_in_place_of_the_names() -> None:
+    """A check's own addresses win, and a DNS check has none."""
     checks = "[https://shop.example/, tcp://shop.example:1, {get: 'https://b.example/', addresses: [10.9.9.9]}, dns://shop.example]"
     config = parse(
         f"services: {{shop: {{zones: {{az1: 10.0.1.5, az2: [10.0.2.5, '::1']}}, checks: {checks}}}}}", "my.yaml"
@@ -127,7 +127,7 @@ def test_names_are_unique_and_valid_whatever_the_urls() -> None:
     assert len(set(names)) == len(names) == 5
 
 
-def test_what_is_set_by_hand_stays_and_wins() -> None:
+def test_explicit_settings_are_kept_and_win() -> None:
     """Zones, objectives and destinations of the file are kept beside what follows from services."""
     by_hand = """
 canary: {zones: [here, there]}
@@ -143,19 +143,19 @@ notify: {slack: slack_url}
     assert [one.kind for one in config.cfa.destinations] == ["webhook", "slack"]
 
 
-def test_what_followed_from_services_follows_once(tmp_path: Path) -> None:
-    """The settings that a running stack has written down are read as they are."""
+def test_the_shorthand_is_expanded_only_once(tmp_path: Path) -> None:
+    """The settings that a running stack has written are read as they are."""
     given = parse(f"{SHOP}\nnotify: {{slack: slack_url}}\nstate_dir: {tmp_path}", "my.yaml")
     save(tmp_path, given, given)
     found = read_resolved(given)
     assert (found.canary, found.cfa) == (given.canary, given.cfa)
 
 
-def test_without_services_nothing_follows() -> None:
+def test_without_services_nothing_is_derived() -> None:
     assert parse("services: {}\nnotify: []\n", "my.yaml") == Config()
 
 
-def test_who_is_notified_hears_of_pages_and_tickets() -> None:
+def test_notify_destinations_get_pages_and_tickets() -> None:
     """Each kind with its address alone, or with its settings."""
     text = """
 notify:
@@ -199,7 +199,7 @@ notify:
         ("notify:\n  - {mail: ops}\n", "my.yaml:2: notify.0.mail: 'ops' is not a mail address"),
     ],
 )  # fmt: skip
-def test_a_mistake_is_told_where_it_was_written(text: str, expected: str) -> None:
+def test_a_mistake_is_reported_where_it_was_written(text: str, expected: str) -> None:
     """File, line, the key as the user wrote it, and what would be right; once."""
     assert problem(text).startswith(expected)
     assert len(problem(text).splitlines()) == 1
@@ -207,12 +207,12 @@ def test_a_mistake_is_told_where_it_was_written(text: str, expected: str) -> Non
 
 def test_a_secret_address_is_refused_and_not_repeated() -> None:
     """Slack's address lets anybody post: it belongs in a file of its own."""
-    said = problem("notify:\n  - slack: https://hooks.slack.example/T0/secret\n")
-    assert "write it to a file of its own" in said
-    assert "T0/secret" not in said
+    message = problem("notify:\n  - slack: https://hooks.slack.example/T0/secret\n")
+    assert "write it to a file of its own" in message
+    assert "T0/secret" not in message
 
 
-def test_a_services_own_people_are_told_of_it_alone_and_the_others_of_everything() -> None:
+def test_a_services_own_destinations_get_only_its_pages_and_the_others_get_all() -> None:
     """A page about carts does not wake the shop's people."""
     cfa = parse(
         """
@@ -226,10 +226,10 @@ notify: {webhook: "http://127.0.0.1:9000/"}
     ).cfa
     routes = Routes.from_config(cfa.destinations, cfa.routes)
 
-    def told(*tables: str) -> set[str]:
+    def recipients(*tables: str) -> set[str]:
         return set(routes.destinations_for(incident(scope={}, blast_radius=BlastRadius(tables=tables)), "page"))
 
-    assert told("shop") == told("shop/checkout") == {"log", "webhook", "shop-webhook"}
-    assert told("carts/canary") == {"log", "webhook", "carts-webhook"}
-    assert told("home") == {"log", "webhook"}
-    assert told("shop", "home", "carts/canary") == {"log", "webhook", "shop-webhook", "carts-webhook"}
+    assert recipients("shop") == recipients("shop/checkout") == {"log", "webhook", "shop-webhook"}
+    assert recipients("carts/canary") == {"log", "webhook", "carts-webhook"}
+    assert recipients("home") == {"log", "webhook"}
+    assert recipients("shop", "home", "carts/canary") == {"log", "webhook", "shop-webhook", "carts-webhook"}

@@ -36,7 +36,7 @@ def test_a_dynamodb_service_has_its_limit_where_it_has_its_objective() -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("words", "expected"),
     [
         ("500", "services.shop.slow: 500 has no unit; write it like 500 ms or 0.5 s"),
         ("'0.5'", "services.shop.slow: 0.5 has no unit"),
@@ -46,14 +46,14 @@ def test_a_dynamodb_service_has_its_limit_where_it_has_its_objective() -> None:
         ("{limit: 1 s, objectiv: 99 %}", "services.shop.slow.objectiv: no such key; did you mean 'objective'?"),
     ],
 )
-def test_a_malformed_limit_is_refused_with_a_remedy(words: str, told: str) -> None:
+def test_a_malformed_limit_is_refused_with_a_remedy(words: str, expected: str) -> None:
     with pytest.raises(ConfigError) as refused:
         slow_of(words)
-    assert str(refused.value).startswith(f"my.yaml:4: {told}")
+    assert str(refused.value).startswith(f"my.yaml:4: {expected}")
     assert len(str(refused.value).splitlines()) == 1
 
 
-def test_what_is_set_by_hand_wins() -> None:
+def test_explicit_settings_win() -> None:
     """Setting by setting, also for a table that is no service."""
     by_hand = "cfa: {objectives: {slow: {shop: {limit_ms: 200}, orders: {limit_ms: 10, objective: 0.999}}}}"
     config = parse(f"services: {{shop: {{checks: 'https://a.example/', slow: 1 s}}}}\n{by_hand}", "my.yaml")

@@ -26,7 +26,7 @@ def test_an_address_is_understood_as_it_is_typed(typed: str, urls: list[str]) ->
 @pytest.mark.parametrize(
     "typed", ["", "   ", "ftp://shop.example/", "https://", "shop.example:http/", "https://me:secret@shop.example/"]
 )
-def test_what_is_no_address_is_refused_without_repeating_a_password(typed: str) -> None:
+def test_an_invalid_address_is_rejected_without_repeating_a_password(typed: str) -> None:
     with pytest.raises(ValueError, match=r".") as refused:
         candidate_urls(typed)
     assert "secret" not in str(refused.value)
@@ -42,5 +42,5 @@ def test_what_is_no_address_is_refused_without_repeating_a_password(typed: str) 
         ("https://xn--bcher-kva.example/", "xn--bcher-kva.example"),
     ],
 )
-def test_a_service_is_called_after_its_host(url: str, name: str) -> None:
+def test_a_service_is_named_after_its_host(url: str, name: str) -> None:
     assert service_name_from_url(url) == name

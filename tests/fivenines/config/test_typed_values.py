@@ -59,7 +59,7 @@ def service(settings: str) -> Config:
         ("url: dns://a.test, only: true", "never match"),
     ],
 )
-def test_refused(settings, cause):
+def test_an_invalid_value_is_rejected_with_its_cause(settings, cause):
     with pytest.raises(ConfigError, match=cause):
         service(settings)
 
@@ -80,7 +80,7 @@ def test_refused(settings, cause):
         ("url: dns://a.test, expect: '${UNSET_IP}'", "not set"),
     ],
 )
-def test_warned_of(settings, cause):
+def test_a_doubtful_value_gets_a_warning(settings, cause):
     assert cause in "".join(service(settings).origin.warnings)
 
 
@@ -97,12 +97,12 @@ def test_warned_of(settings, cause):
         "url: dns://a.test, transport: TCP, expect_rcode: nxdomain",
     ],
 )
-def test_accepted_without_a_warning(settings):
+def test_a_valid_value_is_accepted_without_a_warning(settings):
     assert not service(settings).origin.warnings
 
 
 @pytest.mark.parametrize(("method", "may_write"), [("post", True), ("PURGE", True), ("Propfind", False)])
-def test_any_method(method, may_write):
+def test_any_http_method_is_accepted(method, may_write):
     (check,) = service(f"url: http://shop.test/, method: {method}").canary.checks
     assert (check.method, check.may_write, 207 in check.expect_status) == (method.upper(), may_write, method != "post")
 
@@ -139,7 +139,7 @@ async def test_a_record_matches_in_any_spelling(kind, served, expected, passes):
         ("2027-01-05 02:00-04:00", "05 07:00", True),
     ],
 )
-def test_planned_times(text, meant, warns, capsys):
+def test_planned_times_are_parsed(text, meant, warns, capsys):
     at = parse_planned_time("--end", text, BERLIN, MONDAY, after=MONDAY + 86_400)
     assert f"{datetime.fromtimestamp(at, BERLIN):%d %R}" == meant
     assert ("offset" in capsys.readouterr().err) == warns

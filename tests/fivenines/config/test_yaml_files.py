@@ -34,7 +34,7 @@ def test_it_does_not_matter_how_a_file_was_saved(data: bytes, tmp_path: Path, mo
 
 
 @pytest.mark.parametrize("name", ["Москва".encode("cp1251"), "Zürich".encode("mac-roman"), "ü".encode() + b" \xfc"])
-def test_other_encodings_are_not_taken_for_western(name: bytes, tmp_path: Path) -> None:
+def test_other_encodings_are_not_read_as_western(name: bytes, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_bytes(b"cfa:\n  region: " + name)
     with pytest.raises(ConfigError, match=r"a\.yaml:2: not UTF-8"):
         load(tmp_path / "a.yaml")

@@ -20,12 +20,12 @@ BLOG = "  blog: tcp://blog:1\n"
 
 
 class Centre:
-    """A reloader that follows ``path``. ``said`` has its output, and ``loads`` counts its attempts."""
+    """A reloader that follows ``path``. ``output`` has its output, and ``loads`` counts its attempts."""
 
     def __init__(self, path, monkeypatch):
-        self.now, self.said, self.loads = 0.0, [], 0
+        self.now, self.output, self.loads = 0.0, [], 0
         self.auto, self.runner = AutoReload(path), RecordingRunner({"canary", "cfa"})
-        self.reloader = Reloader(load(path), path, say=self.said.append, auto=self.auto)
+        self.reloader = Reloader(load(path), path, say=self.output.append, auto=self.auto)
         self.after_load = lambda: None
         load_file = self.reloader._load_file
 
@@ -82,7 +82,7 @@ async def test_a_change_is_applied_once_when_it_has_stopped(file, start):
     assert len(centre.services) == 6
     file.write_text(file.read_text())
     await centre.wait(40)
-    assert (centre.loads, len(centre.said)) == (1, 1)
+    assert (centre.loads, len(centre.output)) == (1, 1)
 
 
 async def test_a_change_during_the_start_is_not_missed(file, monkeypatch):
@@ -140,7 +140,7 @@ async def test_a_file_that_is_written_during_its_reload_is_not_applied(file, sta
     file.write_text(SHOP + BLOG)
     centre.after_load = lambda: file.write_text(SHOP + BLOG + "  wiki: tcp://wiki:1\n")
     await centre.wait(3)
-    assert (centre.loads, centre.services, centre.said) == (1, ["shop"], [])
+    assert (centre.loads, centre.services, centre.output) == (1, ["shop"], [])
     centre.after_load = lambda: None
     await centre.wait(3)
     assert centre.services == ["shop", "blog", "wiki"]
@@ -170,13 +170,13 @@ async def test_a_mistake_is_tried_once_and_is_a_ticket_until_it_is_undone(file, 
     assert (ticket(), centre.runner.started) == (None, {})
 
 
-async def test_a_rejection_for_a_passing_reason_is_tried_again_but_said_once(file, start, tmp_path):
+async def test_a_temporary_rejection_is_retried_but_reported_once(file, start, tmp_path):
     centre = await start(file)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
         file.write_text(SHOP + f"  blog: {{url: 'http://blog/', token_file: token}}\ncfa: {{port: {port}}}\n")
         await centre.wait(65)
-        assert ("token" in ticket(), centre.loads, len(centre.said)) == (True, 3, 1)
+        assert ("token" in ticket(), centre.loads, len(centre.output)) == (True, 3, 1)
         (tmp_path / "token").write_text("secret")
         await centre.wait(30)
         assert str(port) in ticket()

@@ -37,9 +37,9 @@ def test_it_says_which_file_it_checked() -> None:
     assert "No fivenines.yaml" in CliRunner().invoke(app, ["config", "check"]).output
     assert checked("cfa: {port: 1}") == (0, "Configuration valid: fivenines.yml\n")
     assert "changes none of the defaults" in checked("")[1]
-    said = json.loads(checked("cfa: {port: 0}", "--json")[1])
-    assert (said["valid"], said["file"]) == (False, "fivenines.yml")
-    assert said["problems"] == ["fivenines.yml:1: cfa.port: write at least 1, not 0"]
+    output = json.loads(checked("cfa: {port: 0}", "--json")[1])
+    assert (output["valid"], output["file"]) == (False, "fivenines.yml")
+    assert output["problems"] == ["fivenines.yml:1: cfa.port: write at least 1, not 0"]
 
 
 def test_a_machine_needs_only_the_secrets_of_its_own_parts() -> None:
@@ -60,9 +60,9 @@ def test_a_machine_needs_only_the_secrets_of_its_own_parts() -> None:
     ],
 )
 def test_what_would_fail_later_is_named(text: str, words: str) -> None:
-    status, said = checked(text)
+    status, output = checked(text)
     assert status == 2
-    assert words in said
+    assert words in output
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 from fivenines.embedded.loop_thread import run_in_own_loop
 
 
-async def test_it_goes_on_while_the_others_compute_and_ends_when_it_is_cancelled() -> None:
+async def test_it_keeps_running_while_others_compute_and_ends_when_cancelled() -> None:
     """It says when it is ready, and cleans up before whoever cancelled it goes on."""
     beats: list[float] = []
     ended = threading.Event()

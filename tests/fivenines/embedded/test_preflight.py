@@ -21,7 +21,7 @@ def test_a_taken_port_is_named_with_its_part() -> None:
     check_ports((part,))
 
 
-def test_a_second_stack_in_the_same_folder_is_told_about_the_first(tmp_path: Path) -> None:
+def test_a_second_stack_in_the_same_folder_names_the_first(tmp_path: Path) -> None:
     """The lock names the process and the console of the stack that holds it, and is free again afterwards."""
     first = lock_state_dir(tmp_path, "http://127.0.0.1:8080")
     refusal = pytest.raises(StartupConflict, match=r"already up here: process \d+, console http://127\.0\.0\.1:8080")

@@ -30,7 +30,7 @@ def test_separate_components_name_what_is_missing(tmp_path, monkeypatch, command
     assert key in CliRunner().invoke(app, command.split()).output
 
 
-def test_only_a_console_that_strangers_can_read_is_a_warning() -> None:
+def test_only_a_console_that_others_can_read_is_a_warning() -> None:
     settings = ("host: 0.0.0.0", "", "host: 0.0.0.0, private: true", "host: 0.0.0.0, read_token_file: t")
     warned = [any(open_console_warnings(parse(f"console: {{{each}}}", "f"))) for each in settings]
     assert warned == [True, False, False, False]

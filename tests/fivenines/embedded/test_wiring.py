@@ -26,8 +26,8 @@ def test_the_canaries_know_every_endpoint_and_every_router() -> None:
     assert canary.partitions == 9
 
 
-def test_the_bundled_name_server_is_asked_for_the_bundled_names_only() -> None:
-    """All others are the machine's business, or that of the servers that the user names."""
+def test_the_bundled_name_server_resolves_only_the_bundled_names() -> None:
+    """All others go to the system's resolver, or to the servers that the user names."""
     canary = resolved().canary
     assert (canary.resolver, canary.domain_resolvers) == (None, {"fivenines.test": "127.0.0.1:10053"})
     canary = resolved("canary: {resolver: '192.0.2.1:53', domain_resolvers: {corp.example: '192.0.2.2:53'}}").canary
@@ -60,7 +60,7 @@ def test_every_server_is_scraped_and_every_cell_expected() -> None:
 
 
 def test_the_bundled_store_is_reported_by_dynamodbs_sla() -> None:
-    """What the user watches without it is not."""
+    """Other services are not."""
     assert (resolved().cfa.sla, Config().cfa.sla) == ("dynamodb", None)
 
 
@@ -89,11 +89,11 @@ def test_no_two_parts_listen_on_one_address() -> None:
         assert len(addresses) == len(set(addresses))
 
 
-def test_every_check_of_a_service_must_have_answered_before_all_is_well() -> None:
+def test_every_check_of_a_service_must_have_responded_before_it_is_healthy() -> None:
     config = parse("services: {shop: [https://shop.example/, tcp://shop.example:25]}", "fivenines.yaml")
     assert resolve_monitoring(config, Path("/state")).cfa.matrix_cells == 2
 
 
 def test_the_stack_does_not_wait_for_endpoints_that_are_not_its_own() -> None:
-    """They may be down when it starts: then it must be there to say so."""
+    """They may be down at the start, and then the stack must be running to report that."""
     assert resolved("canary: {endpoints: [{name: mine, host: db.example}]}").cfa.matrix_cells == 0

@@ -169,7 +169,7 @@ def test_a_notice_of_recovery_does_not_mean_that_probes_must_fail():
     assert statuses(report) == {"a.example": "same"}
 
 
-def test_the_other_resources_of_the_operator():
+def test_the_operators_other_resources_are_handled():
     report = imported({"blackbox.yml": MODULES, "all.yaml": """
         kind: ScrapeConfig
         metadata: {name: lan}

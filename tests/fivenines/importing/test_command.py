@@ -157,7 +157,7 @@ def test_any_name_becomes_a_valid_service_and_stays_text():
     assert loaded["cafe-sud"].title == "Café Süd"
 
 
-def test_upptime(monkeypatch):
+def test_an_upptime_file_is_imported(monkeypatch):
     report = imported({".upptimerc.yml": """
         workflowSchedule: {uptime: "*/10 * * * *"}
         sites:

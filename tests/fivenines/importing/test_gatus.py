@@ -126,7 +126,7 @@ def test_nothing_is_dropped_silently(keys, status, reason):
 
 
 @pytest.mark.parametrize(("empty", "full"), [([], [1]), ({}, {"a": 1})])
-def test_a_field_that_must_not_be_empty(empty, full):
+def test_a_condition_that_a_field_is_not_empty_is_imported(empty, full):
     assert one("has([BODY].nodes) == true", f"[BODY].nodes != {empty}")["status"] == "same"
     assert (accepts({"nodes": full}), accepts({"nodes": empty})) == (True, False)
 
@@ -163,7 +163,7 @@ def test_client_settings_outside_client_are_ignored_as_in_gatus():
         ({"graphql": True, "method": "POST", "body": "{ a }\n"}, {"body": '{"query": "{ a }\\n"}', "status": "any"}),
     ],
 )
-def test_other_protocols(keys, expected):
+def test_other_protocols_are_imported(keys, expected):
     assert one("[CONNECTED] == true", **keys)["status"] == "same"
     assert services()["a"].items() >= expected.items()
 
@@ -249,7 +249,7 @@ def test_a_key_that_must_stay_in_the_file_is_pointed_out():
     assert "its key stays in the file" in run("import", "gatus.yaml").output
 
 
-def test_mail_and_pagerduty():
+def test_mail_and_pagerduty_alerts_are_imported():
     email = {
         "from": "g@a.example",
         "to": "x@a.example, y@a.example",

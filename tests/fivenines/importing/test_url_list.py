@@ -20,7 +20,7 @@ A, B = "https://a.example/", "https://b.example/?ids=1,2"
         (f'Shop,{A}\nBlog,"{B}"', "utf-8"),
     ],
 )
-def test_a_list_as_people_save_it(text, encoding):
+def test_a_list_is_read_as_people_save_it(text, encoding):
     Path("sites").write_bytes(text.encode(encoding))
     assert list(statuses(imported({}, "sites")).values()) == ["same", "same"]
     assert [service.get("get") or service["url"] for service in services().values()] == [A, B]

@@ -59,7 +59,7 @@ def test_regions_share_no_address_and_no_folder(single: bool) -> None:
     assert west.console.regions == {"east": "http://127.0.0.1:8080", "west": "http://127.0.0.1:12080"}
 
 
-def test_canaries_ask_their_own_region_and_global_tables_have_five_nines() -> None:
+def test_canaries_probe_their_own_region_and_global_tables_have_five_nines() -> None:
     """The user's objective wins, and nobody waits for a witness's heartbeat."""
     west = stacks("cfa: {objectives: {tables: {sessions: 0.999}}}")[1][0]
     assert {one.host for one in west.canary.endpoints} == {"dynamodb.west.fivenines.test"}
@@ -108,7 +108,7 @@ def test_a_service_of_aws_knows_its_own_region_among_the_replicas() -> None:
         (2, {"kind": "power_off", "region": "north"}, "zone-az1 zone-az2 zone-az3"),
     ],
 )
-def test_a_fault_strikes_the_whole_region_unless_it_names_a_place(number: int, fault: Any, killed: str) -> None:
+def test_a_fault_affects_the_whole_region_unless_it_names_a_place(number: int, fault: Any, killed: str) -> None:
     """A witness has no canaries to kill."""
     assert " ".join(plan_fault(Fault.model_validate(fault), *stacks()[number]).kill) == killed
 
@@ -196,8 +196,8 @@ def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -
         pytest.param("router-fails-writes", marks=pytest.mark.proof(part="drills")),
     ],
 )
-def test_what_carries_the_global_tables_fails_with_one_page(drill: str) -> None:
-    """The service ``global`` fails with it, and is no second incident: neither as canaries see it, nor as servers count it."""
+def test_a_failure_of_the_global_tables_replication_pages_once(drill: str) -> None:
+    """The service ``global`` fails with it, but neither canaries nor servers open a second incident."""
     two = "cluster: {regions: [east, west], nodes_per_zone: 1, endpoints: [standard, fips]}"
     config = parse(two + "\ncanary: {hosts_per_zone: 1}", "two")
     verdict = simulate_drill(load_builtin(drill), config, seed=1, progress=lambda _line: None).verdict

@@ -19,8 +19,8 @@ LONGEST_SECONDS = 600.0
 ANSWERED = (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)
 
 
-class Scene:
-    """A region with a customer, and verbs."""
+class Simulation:
+    """A simulated region with one customer, and the steps that scenarios take."""
 
     def __init__(self, stage, **size):
         self.world = World(0, RegionOptions(**size), stage)
@@ -73,13 +73,13 @@ class Scene:
         return await self.strike(PlannedFaultKind.CRASH, node)
 
     async def cut(self, sender, receiver, *, one_way=False):
-        """Nothing passes; the returned function mends it."""
+        """Block all traffic, and return a function that restores it."""
         return await self.strike(PlannedFaultKind.CUT_ONE_WAY if one_way else PlannedFaultKind.CUT, sender, receiver)
 
     # --- customers ------------------------------------------------------------------------------------------------------
 
     async def write(self, pk="k0", *, zone="az2"):
-        """A put that succeeds, at the third attempt at the latest: a router learns whom not to ask by asking."""
+        """Put an item, in at most three attempts, because a router learns of a dead node only by trying it."""
         return await self._insist(OperationKind.PUT, pk, zone)
 
     async def read(self, pk="k0", *, zone="az2", kind=OperationKind.READ):
@@ -120,9 +120,9 @@ class Scene:
         leads = [n for n, node in self.world.nodes().items() if name in node.groups and node.groups[name].leads()]
         return leads[0] if leads else None
 
-    async def leader_after(self, patience):
+    async def leader_after(self, max_seconds):
         """Wait for a leader."""
-        async with asyncio.timeout(patience):
+        async with asyncio.timeout(max_seconds):
             while (leader := self.leader()) is None:
                 await asyncio.sleep(0.05)
         return leader
@@ -137,10 +137,10 @@ class Scene:
         assert self.world.verdict.broken == []
 
 
-def scene(story=None, **size):
-    """A test that lives its story in virtual time, and ends it with :meth:`Scene.end`. ``size``: of the region, if not the usual."""
+def simulated_test(story=None, **size):
+    """Run a test in virtual time, and finish it with its ``end`` step. ``size`` overrides the region's size."""
     if story is None:
-        return functools.partial(scene, **size)
+        return functools.partial(simulated_test, **size)
 
     @functools.wraps(story)
     def test():
@@ -148,10 +148,10 @@ def scene(story=None, **size):
 
         async def live():
             async with asyncio.timeout(LONGEST_SECONDS):
-                told = Scene(stage, **size)
-                await told.start()
-                await story(told)
-                await told.end()
+                simulation = Simulation(stage, **size)
+                await simulation.start()
+                await story(simulation)
+                await simulation.end()
 
         try:
             run_recorded(stage, live)

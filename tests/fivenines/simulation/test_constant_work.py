@@ -5,7 +5,7 @@ import asyncio
 from cluster.contract.store import ItemKey
 from cluster.faults.fault import Fault, FaultKind
 from fivenines.practice.simulated_store.world import TABLE
-from tests.fivenines.simulation.support import scene
+from tests.fivenines.simulation.support import simulated_test
 
 COLD = Fault(kind=FaultKind.COLD_CACHE, ms=0)
 
@@ -29,7 +29,7 @@ async def cost(s, *, fast=False):
     return hits + misses, batches
 
 
-@scene(scrub_seconds=600.0)
+@simulated_test(scrub_seconds=600.0)
 async def test_a_miss_costs_memds_what_a_hit_does(s):
     """The same lookups come in the same number of messages, also from the fast path."""
     warm, fast = await cost(s), await cost(s, fast=True)
@@ -37,8 +37,8 @@ async def test_a_miss_costs_memds_what_a_hit_does(s):
     assert warm == fast == await cost(s) == (200, 31)
 
 
-@scene(scrub_seconds=600.0)
-async def test_a_bimodal_cache_asks_nothing_until_it_is_cold(s):
+@simulated_test(scrub_seconds=600.0)
+async def test_a_bimodal_cache_sends_no_lookup_until_it_is_cold(s):
     """The setting alone selects it."""
     s.world.config = s.world.config.model_copy(update={"metadata_cache": "bimodal"})
     await s.world.restart("az1")

@@ -98,7 +98,7 @@ def globe(mode, *, expects_errors=False, **size):
 
 @pytest.mark.slow
 @globe("eventual", count=2)
-async def test_one_region_of_two_loses_its_power(g):
+async def test_one_region_of_two_loses_power_and_converges_afterwards(g):
     """The other serves every request and shows the lag, also after its own restart; then both converge, and the scrub agrees."""
     await g.write("west", put("deleted", v=1))
     await asyncio.sleep(0.3)

@@ -9,7 +9,7 @@ from cluster.contract.store import Bounds, ItemKey
 from cluster.node.read_barrier import WAIT_SECONDS
 from fivenines.practice.simulated_store.world import TABLE
 from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import scene
+from tests.fivenines.simulation.support import simulated_test
 
 
 async def get(router, table, *, strong=False, pk=b"k0"):
@@ -38,7 +38,7 @@ async def scan(router, table):
     return answer.items, answer.via.node
 
 
-@scene
+@simulated_test
 async def test_the_first_read_sees_the_write_through_every_router(s):
     """GetItem, Query and Scan return the newest write from the reader's own zone, whichever router took the write."""
     zones, stale = s.world.config.zones, []
@@ -58,7 +58,7 @@ async def test_the_first_read_sees_the_write_through_every_router(s):
 def test_a_lost_leader_delays_one_read_at_most(trouble):
     """When the leader goes before a follower hears of a commit, only the first read of that key waits, and only briefly."""
 
-    @scene
+    @simulated_test
     async def story(s):
         leader = s.leader()
         zone = next(zone for zone in s.world.config.zones if zone != s.world.zone_of[leader])
@@ -66,13 +66,13 @@ def test_a_lost_leader_delays_one_read_at_most(trouble):
         table = await router.table(TABLE)
         _, follower = await get(router, table)
         await s.write(zone=s.world.zone_of[leader])
-        mend = await s.strike(trouble, *((leader, follower) if trouble is PlannedFaultKind.CUT else (leader,)))
+        repair = await s.strike(trouble, *((leader, follower) if trouble is PlannedFaultKind.CUT else (leader,)))
         assert s.world.node(follower).groups[s.group()].replica.unapplied()
-        for pk, patience in ((b"another", 0.0), (b"k0", WAIT_SECONDS), (b"k0", 0.0), (b"k0", 0.0)):
+        for pk, max_wait in ((b"another", 0.0), (b"k0", WAIT_SECONDS), (b"k0", 0.0), (b"k0", 0.0)):
             began = s.now
             assert (await get(router, table, pk=pk))[1] == follower
-            assert s.now - began < patience + 0.01
-        await mend()
+            assert s.now - began < max_wait + 0.01
+        await repair()
         await s.seconds(8)
         await s.write()
         assert (await get(router, table))[0] == (await get(router, table, strong=True))[0]

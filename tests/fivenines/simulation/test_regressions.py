@@ -4,12 +4,12 @@ import pytest
 
 from cluster.archive.store import ArchiveUnavailable
 from cluster.storage.table import ItemTable
-from tests.fivenines.simulation.support import scene
+from tests.fivenines.simulation.support import simulated_test
 
 
-@scene(archived=True)
-async def test_a_group_that_is_dropped_while_it_is_scrubbed(s):
-    """A scrub that asks the archive for a group that its node has just dropped hears so; the node lives on."""
+@simulated_test(archived=True)
+async def test_a_group_may_be_dropped_while_it_is_scrubbed(s):
+    """The scrub is told that the group is gone, and the node keeps running."""
     await s.write()
     name = s.leader()
     node = s.world.node(name)
@@ -17,8 +17,8 @@ async def test_a_group_that_is_dropped_while_it_is_scrubbed(s):
         await node.archive.reference("gone/0", 7)
 
 
-@scene()
-async def test_what_a_node_begins_with_is_on_its_disk(s):
+@simulated_test()
+async def test_a_nodes_starting_state_is_made_durable(s):
     """A table that was committed and not fsynced when its process ended does not fall back later: its log goes on from there."""
     for _ in range(8):  # what is not fsynced is lost by chance
         await s.write()

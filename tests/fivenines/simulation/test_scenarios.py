@@ -9,7 +9,7 @@ from cluster.control import catalogue
 from cluster.replication.roles import Kept
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import ANSWERED, gap, scene
+from tests.fivenines.simulation.support import ANSWERED, gap, simulated_test
 
 
 def failed(operations):
@@ -17,23 +17,23 @@ def failed(operations):
     return [operation for operation in operations if operation.outcome not in ANSWERED]
 
 
-@scene
+@simulated_test
 async def test_one_way_loss_to_a_follower_is_not_noticed(s):
     """When nothing from the leader reaches one follower, nobody is elected, and no operation fails (ATC 2022, §5: gray failures)."""
     elections, leader = s.elections, s.leader()
     follower = next(n for n in ("az3-node-1", "az2-node-1") if n != leader)
     writes, reads = s.keep(OperationKind.PUT), s.keep(OperationKind.READ, zone="az1")
-    mend = await s.cut(leader, follower, one_way=True)
+    repair = await s.cut(leader, follower, one_way=True)
     await s.seconds(2.5)
     assert s.elections == elections
     assert s.leader() == leader
     assert not failed(writes)
     assert not failed(reads)
-    await mend()
+    await repair()
     await s.seconds(1)
 
 
-@scene
+@simulated_test
 async def test_a_dead_leader_costs_writes_a_lease(s):
     """After the leader's power-off writes are back within the lease and a second; eventual reads notice nothing."""
     leader = s.leader()
@@ -48,7 +48,7 @@ async def test_a_dead_leader_costs_writes_a_lease(s):
     await s.seconds(8)
 
 
-@scene
+@simulated_test
 async def test_a_planned_stop_waits_for_no_lease(s):
     """A leader that is stopped as planned hands over first: customers notice a fraction of a second, and no operation fails."""
     leader = s.leader()
@@ -64,9 +64,9 @@ async def test_a_planned_stop_waits_for_no_lease(s):
     await s.seconds(3)
 
 
-@scene
-async def test_a_zone_without_power(s):
-    """While a zone is away the other two serve; when it is back its replicas have everything."""
+@simulated_test
+async def test_two_zones_serve_while_one_has_no_power(s):
+    """Its replicas catch up when it is back."""
     value = (await s.write()).value
     dead = s.world.zone_of[s.leader()]
     on = await s.strike(PlannedFaultKind.ZONE_OFF, dead)
@@ -79,9 +79,8 @@ async def test_a_zone_without_power(s):
     assert await s.read(zone=zone) == value
 
 
-@scene
-async def test_the_whole_region_without_power(s):
-    """After the power was away everywhere at one instant, every acknowledged write is there."""
+@simulated_test
+async def test_a_power_cut_of_the_whole_region_loses_no_acknowledged_write(s):
     values = {pk: (await s.write(pk)).value for pk in ("k0", "k1")}
     on = await s.strike(PlannedFaultKind.REGION_OFF, "region")
     await s.seconds(2)
@@ -92,9 +91,9 @@ async def test_the_whole_region_without_power(s):
 
 
 @pytest.mark.slow
-@scene
-async def test_torn_tails(s):
-    """Power-offs in the middle of fsyncs, again and again, lose nothing that was acknowledged."""
+@simulated_test
+async def test_torn_tails_lose_no_acknowledged_write(s):
+    """The power is cut repeatedly in the middle of fsyncs."""
     writes = s.keep(OperationKind.PUT, every=0.02)
     for turn in range(6):
         node = f"az{turn % 3 + 1}-node-1"
@@ -108,9 +107,9 @@ async def test_torn_tails(s):
     assert sum(operation.outcome is OperationOutcome.OK for operation in writes) > 100
 
 
-@scene
-async def test_a_full_disk_of_the_leader(s):
-    """While the leader's disk is full writes are refused or served by another, and never lost; afterwards all is well."""
+@simulated_test
+async def test_a_full_disk_of_the_leader_loses_no_write(s):
+    """Writes are rejected or served by another node until there is space."""
     leader = s.leader()
     free = await s.strike(PlannedFaultKind.FULL_DISK, leader)
     writes = s.keep(OperationKind.PUT)
@@ -120,38 +119,38 @@ async def test_a_full_disk_of_the_leader(s):
     assert writes[-1].outcome is OperationOutcome.OK
 
 
-@scene
+@simulated_test
 async def test_a_paused_leader_serves_nothing_stale(s):
     """A leader that was frozen for longer than its lease does not answer from the past when it goes on."""
     leader = s.leader()
     zone = next(z for z in s.world.config.zones if z != s.world.zone_of[leader])
     resume = await s.strike(PlannedFaultKind.PAUSE, leader)
-    asking = asyncio.create_task(s.read(zone=s.world.zone_of[leader]))
+    pending_read = asyncio.create_task(s.read(zone=s.world.zone_of[leader]))
     await s.seconds(s.world.config.timing.lease_seconds + 2.5)
     value = (await s.write(zone=zone)).value
     await resume()
-    asking.cancel()
+    pending_read.cancel()
     assert await s.read(zone=zone) == value
     await s.seconds(2)
 
 
-@scene
+@simulated_test
 async def test_a_minority_does_not_lead(s):
     """A leader that is cut off with its zone stops within its lease; the majority goes on with another."""
     leader = s.leader()
     zone = s.world.zone_of[leader]
     others = [z for z in s.world.config.zones if z != zone]
-    mends = [await s.cut(zone, other) for other in others]
+    repairs = [await s.cut(zone, other) for other in others]
     await s.seconds(s.world.config.timing.lease_seconds + 1.5)
     assert s.leader() not in (leader, None)
     await s.write(zone=others[0])
-    for mend in mends:
-        await mend()
+    for repair in repairs:
+        await repair()
     await s.seconds(2)
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_a_log_replica_of_the_catalogue_does_not_say_that_there_are_no_tables(s):
     """While a zone's catalogue is only logged, or its disk is new, its nodes keep what they host and its routers serve."""
     value = (await s.write()).value

@@ -24,7 +24,7 @@ from cluster.storage import snapshot
 from cluster.transactions import intents
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, InlineWorker
-from tests.fivenines.simulation.support import gap, scene
+from tests.fivenines.simulation.support import gap, simulated_test
 
 
 async def routes(s):
@@ -53,7 +53,7 @@ async def settled(s, *partitions):
 
 
 @pytest.mark.slow
-@scene(archived=True)
+@simulated_test(archived=True)
 async def test_no_request_fails_through_a_split(s):
     """Writes and reads on both sides of the cut all succeed, and none waits a fifth of a second."""
     kinds = (OperationKind.PUT, OperationKind.READ, OperationKind.EVENTUAL_READ, OperationKind.RANGE)
@@ -86,7 +86,7 @@ def decisions(s):
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_routes_from_two_splits_ago_still_serve(s):
     """With routes to a partition that is long gone, cursors, segments, index reads and transactions find each item once."""
     keys, router = await fill(s, 12), s.world.router("az2")
@@ -109,7 +109,7 @@ async def test_routes_from_two_splits_ago_still_serve(s):
     assert [read.item for read in await router.transact_read([(stale, key) for key in items])] == [*items.values()]
 
 
-@scene(archived=True)
+@simulated_test(archived=True)
 async def test_a_restore_is_right_before_during_and_after_a_split(s):
     """Each moment restores to the value of then; a child that is not archived yet loses no older item; the audit finds nothing."""
     keys, archive, moments = await fill(s, 6), s.world.archive, []
@@ -130,7 +130,7 @@ async def test_a_restore_is_right_before_during_and_after_a_split(s):
     assert [item["pk"]["S"] for item in (await read_table(behind, TABLE, InlineWorker(), at=None)).items()] == keys
 
 
-@scene
+@simulated_test
 async def test_a_copy_starts_again_when_the_parents_log_is_gone(s):
     """An item that was copied and then deleted stays deleted, although no child sees that entry."""
     keys = await fill(s, 8)
@@ -148,7 +148,7 @@ async def test_a_copy_starts_again_when_the_parents_log_is_gone(s):
     assert await scan(s, await routes(s), strong=True) == [key for key in keys if key != gone]
 
 
-@scene
+@simulated_test
 async def test_the_next_leader_finishes_a_split(s):
     """The node that has just sealed the parent, and leads the catalogue too, loses its power."""
     keys = await fill(s, 6)
@@ -169,7 +169,7 @@ def configure(s, **settings):
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
     """Both halves get the same number of equal items; they are still too large, but the table may have only two partitions."""
     keys = await fill(s, 39)
@@ -182,7 +182,7 @@ async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
     assert decisions(s) == {("size", "split"), ("size", "partition_limit")}
 
 
-@scene
+@simulated_test
 async def test_a_refused_split_leaves_the_old_format(s):
     """Nothing is split, and a downgrade stays possible, beside an older zone, without a zone, and with splits turned off."""
     s.world.readable_formats["az3"] = OLDEST
@@ -203,7 +203,7 @@ async def test_a_refused_split_leaves_the_old_format(s):
 
 
 @pytest.mark.slow
-@scene(partitions=6)
+@simulated_test(partitions=6)
 async def test_no_request_fails_while_replicas_and_leaders_move(s):
     """After two nodes were down, replicas move in both zones, and in the end every node has three, and the leaders are spread."""
     backs = [await s.crash("az2-node-2")]
@@ -225,7 +225,7 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
     """The copy takes several rounds of housekeeping, and the leader keeps what is written meanwhile."""
     await fill(s, 12)
@@ -247,7 +247,7 @@ async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
     assert {operation.outcome for operation in writes} == {OperationOutcome.OK}
 
 
-@scene
+@simulated_test
 async def test_strong_index_reads_go_on_while_the_leaders_replica_moves(s):
     """The new replica takes seconds to build the index, and leads only afterwards."""
     keys, router = await fill(s, 8), s.world.router("az2")
@@ -270,7 +270,7 @@ async def test_strong_index_reads_go_on_while_the_leaders_replica_moves(s):
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_transactions_in_flight_commit_through_a_split(s):
     """Their intents move to the children, and each transaction takes effect exactly once."""
     router, table = s.world.router("az2"), await routes(s)

@@ -16,7 +16,7 @@ from cluster.transactions import intents, records
 from fivenines.practice.simulated_store.world import InlineWorker
 from fivenines.simulation.store.bank import BankWorkload, build_balance_update, locate_account, parse_account
 from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import scene
+from tests.fivenines.simulation.support import simulated_test
 
 
 class Transfer:
@@ -26,7 +26,7 @@ class Transfer:
         self.world, self.router, self.stops = s.world, s.world.router("az1"), stops
         self.leaders = Leaders(self.router.name, hub=s.world.zones["az1"].process.hub, patience=1.5)
         self.coordinator = Coordinator(self.request, self.router.table, catalogue_table(s.world.config))
-        self.stopped, self.go_on, self.asked = asyncio.Event(), asyncio.Event(), []
+        self.stopped, self.go_on, self.requests = asyncio.Event(), asyncio.Event(), []
 
     async def open(self):
         """Create all tables."""
@@ -39,7 +39,7 @@ class Transfer:
 
     async def request(self, table, partition, question):
         """Ask a leader, and remember the question."""
-        self.asked.append((table, partition, question))
+        self.requests.append((table, partition, question))
         if self.stops(question):
             self.stopped.set()
             await self.go_on.wait()
@@ -78,15 +78,15 @@ async def failure(work):
     return raised.value.kind
 
 
-@scene
+@simulated_test
 async def test_an_undecided_transaction_locks_its_items_until_it_is_aborted(s):
     """Every kind of write conflicts; after seconds the items are free, and the late coordinator cannot commit beside the retry."""
     t = await stopped_before(s, DecideTransaction)
-    locked, heard = t.actions[1], asyncio.Future()
+    locked, reply = t.actions[1], asyncio.Future()
     assert await failure(t.again()) is ErrorKind.IN_PROGRESS
     assert await failure(t.router.write(locked.table, locked.key, locked.request)) is ErrorKind.CONFLICT
-    t.router.begin_put(locked.table, locked.key, {"pk": {"S": "1"}}, then=heard.set_result)
-    assert (await heard).kind is ErrorKind.CONFLICT
+    t.router.begin_put(locked.table, locked.key, {"pk": {"S": "1"}}, then=reply.set_result)
+    assert (await reply).kind is ErrorKind.CONFLICT
     with pytest.raises(TransactionCancelled) as raised:
         await t.router.transact_write([await build_balance_update(t.router, 2, 1, "other"), locked], "other", b"")
     assert raised.value.reasons == [NO_REASON, CONFLICT]
@@ -102,7 +102,7 @@ async def test_an_undecided_transaction_locks_its_items_until_it_is_aborted(s):
 
 
 @pytest.mark.slow
-@scene
+@simulated_test
 async def test_new_leaders_finish_a_committed_transaction(s):
     """The coordinator and a leader die after the commit, and the other table is deleted: the remaining write still happens."""
     t = await stopped_before(s, FinishIntents)
@@ -117,7 +117,7 @@ async def test_new_leaders_finish_a_committed_transaction(s):
     assert not t.rows(intents.KIND) | t.rows(records.KIND)
 
 
-@scene
+@simulated_test
 async def test_strong_reads_wait_and_a_late_prepare_changes_nothing(s):
     """No strong read shows the old item after the commit, and prepares that arrive again afterwards are dropped."""
     t = await stopped_before(s, FinishIntents)
@@ -125,15 +125,15 @@ async def test_strong_reads_wait_and_a_late_prepare_changes_nothing(s):
     scan = t.router.scan(t.actions[0].table, strong=True, limit=None, after=None)
     balances, page, _ = await asyncio.gather(t.balances(), scan, t.task)
     assert (balances, len(page.items)) == ([-5, 5], 1)
-    for asked in t.asked:
-        if isinstance(asked[2], PrepareIntents):
-            assert isinstance((await t.leaders.ask(*asked)).body, IntentsPrepared)
+    for requests in t.requests:
+        if isinstance(requests[2], PrepareIntents):
+            assert isinstance((await t.leaders.ask(*requests)).body, IntentsPrepared)
     await s.seconds(3)
     assert not t.rows(intents.KIND)
     assert await t.balances() == [-5, 5]
 
 
-@scene
+@simulated_test
 async def test_a_token_expires_by_elapsed_time(s):
     """A wall clock that is a day ahead does not end a token; afterwards the same request is a new one."""
     t = Transfer(s, None)
@@ -149,7 +149,7 @@ async def test_a_token_expires_by_elapsed_time(s):
     assert await t.balances() == [-10, 10]
 
 
-@scene
+@simulated_test
 async def test_a_read_starts_again_when_an_item_came_and_went(s):
     """An item that is absent in both rounds of a read may have been there between them."""
     t = Transfer(s, lambda question: isinstance(question, ReadTogether) and question.unchanged_since is not None)
@@ -161,10 +161,10 @@ async def test_a_read_starts_again_when_an_item_came_and_went(s):
         await t.router.write(first.table, first.key, request)
     t.go_on.set()
     assert [answer.item for answer in await read] == [None, None]
-    assert sum(question.unchanged_since is None for _, _, question in t.asked) == 4
+    assert sum(question.unchanged_since is None for _, _, question in t.requests) == 4
 
 
-@scene
+@simulated_test
 async def test_a_throttled_partition_cancels_the_transaction(s):
     """Each transaction on two items of 300 KB takes 1,200 of an idle partition's 9,000 write units."""
     t = Transfer(s, None)
@@ -178,7 +178,7 @@ async def test_a_throttled_partition_cancels_the_transaction(s):
     assert await t.balances() == [0, 0]
 
 
-@scene(archived=True)
+@simulated_test(archived=True)
 async def test_a_restore_leaves_out_what_was_only_prepared(s):
     """An intent is no item: the write is in a restore from the moment that its partition applied it."""
     t = await stopped_before(s, DecideTransaction)

@@ -63,7 +63,7 @@ async def status(reader: asyncio.StreamReader) -> int:
 
 
 @pytest.mark.parametrize("sent", [b"", b"GET / HT", GET, HALF_A_BODY])
-async def test_waiting_clients_give_way(sent: bytes, caplog: pytest.LogCaptureFixture) -> None:
+async def test_waiting_clients_are_evicted_for_new_ones(sent: bytes, caplog: pytest.LogCaptureFixture) -> None:
     """Silent, slow and idle clients do not keep a new one out, and leave nothing in the log."""
     dropped: list[str] = []
     async with serving(connections_max=4, on_dropped=dropped.append) as site:
@@ -74,8 +74,7 @@ async def test_waiting_clients_give_way(sent: bytes, caplog: pytest.LogCaptureFi
     assert "Traceback" not in caplog.text
 
 
-async def test_unfinished_handshakes_give_way() -> None:
-    """A client that never begins its TLS handshake has a place, and loses it."""
+async def test_unfinished_handshakes_are_evicted_for_new_clients() -> None:
     async with serving(connections_max=1, tls=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)) as site:
         first = await site.send(b"")
         await site.send(b"")
@@ -83,7 +82,7 @@ async def test_unfinished_handshakes_give_way() -> None:
 
 
 @pytest.mark.parametrize(("method", "newcomer"), [(b"GET", 200), (b"POST", 503)])
-async def test_a_long_read_gives_way_and_a_write_does_not(method: bytes, newcomer: int) -> None:
+async def test_a_long_read_is_evicted_and_a_write_is_not(method: bytes, newcomer: int) -> None:
     """Long polls cannot hold all places; a write in progress keeps its place."""
     async with serving(connections_max=1) as site:
         await site.send(method + b" /wait HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -126,8 +125,8 @@ async def test_malformed_http_reveals_nothing(caplog: pytest.LogCaptureFixture) 
         (b"Bearer", 401, 401),
     ],
 )
-async def test_what_each_token_may_do(tmp_path: Path, shown: bytes, read: int, write: int) -> None:
-    """Only the write token writes, and never as a browser's login."""
+async def test_only_the_write_token_writes(tmp_path: Path, shown: bytes, read: int, write: int) -> None:
+    """It is never accepted as a browser's login."""
     for name in ("write", "read"):
         (tmp_path / name).write_text(name)
     async with serving(AccessPolicy(Token("w", tmp_path / "write"), Token("r", tmp_path / "read"))) as site:
@@ -146,7 +145,9 @@ async def test_what_each_token_may_do(tmp_path: Path, shown: bytes, read: int, w
         ("192.0.2.1", {"subject": ()}, {}, True),
     ],
 )
-def test_who_writes_without_a_token(address: str, certificate: Any, headers: dict[str, str], allowed: bool) -> None:
-    """Local programs and clients with a verified certificate do; web pages and other machines do not."""
+def test_only_local_programs_and_verified_clients_write_without_a_token(
+    address: str, certificate: Any, headers: dict[str, str], allowed: bool
+) -> None:
+    """Web pages and other machines may not."""
     transport = Mock(get_extra_info={"peername": (address, 1), "peercert": certificate}.get)
     assert AccessPolicy().may_write(make_mocked_request("POST", "/", headers, transport=transport)) is allowed

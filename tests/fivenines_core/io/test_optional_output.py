@@ -15,7 +15,7 @@ from rich.console import Console
 from fivenines.commands.running.live_status import live_area
 from fivenines_core.io.optional_output import BACKLOG_BYTES, BackgroundWriter, DescriptorWriter, text_stream
 
-PATIENCE_SECONDS = 60
+TIMEOUT_SECONDS = 60
 PROGRAM = """
 import logging, sys, warnings
 from fivenines_core.io.optional_output import make_output_optional
@@ -34,7 +34,7 @@ sys.exit(7)
 
 def run_program(lines, *prefix, **streams):
     command = [*prefix, sys.executable, "-c", PROGRAM, str(lines)]
-    return subprocess.run(command, timeout=PATIENCE_SECONDS, check=False, **streams)
+    return subprocess.run(command, timeout=TIMEOUT_SECONDS, check=False, **streams)
 
 
 def open_paused_terminal():
@@ -64,7 +64,7 @@ def test_blocked_output_keeps_the_newest_lines_and_counts_the_others(kind):
             else:
                 assert int(line) == expected
                 expected, kept = expected + 1, kept + 1
-        assert writer.wait_until_idle(PATIENCE_SECONDS)
+        assert writer.wait_until_idle(TIMEOUT_SECONDS)
     os.close(inner)
     assert expected == total
     assert kept * 1000 < 2.1 * BACKLOG_BYTES
@@ -82,10 +82,10 @@ def test_a_line_that_a_full_disk_has_cut_counts_as_lost():
 
     writer = BackgroundWriter(send)
     writer.write(b"one\ntwo\n")
-    assert writer.wait_until_idle(PATIENCE_SECONDS)
+    assert writer.wait_until_idle(TIMEOUT_SECONDS)
     room = 1000
     writer.write(b"three\n")
-    assert writer.wait_until_idle(PATIENCE_SECONDS)
+    assert writer.wait_until_idle(TIMEOUT_SECONDS)
     assert written == b"one\ntw\nfivenines: 1 line of output was lost here\nthree\n"
 
 
@@ -134,7 +134,7 @@ def test_a_thread_that_prints_does_not_draw_the_live_table(tmp_path):
         live.update(Table(), refresh=True)
         drawn_by.clear()
         print("[bold]from a check")
-        assert sys.stdout.buffer.wait_until_idle(PATIENCE_SECONDS)
+        assert sys.stdout.buffer.wait_until_idle(TIMEOUT_SECONDS)
         assert drawn_by
         assert threading.current_thread() not in drawn_by
     assert "[bold]from a check\ntable" in (tmp_path / "screen").read_text()

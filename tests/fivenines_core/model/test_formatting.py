@@ -17,6 +17,6 @@ from fivenines_core.model.formatting import percent
         (2.5, "250"),
     ],
 )
-def test_all_is_said_of_all_only(ratio: float, text: str) -> None:
-    """Three digits are enough until the rest would vanish."""
+def test_only_exactly_all_is_shown_as_100_percent(ratio: float, text: str) -> None:
+    """Three digits are used, or more if the remainder would vanish."""
     assert percent(ratio) == f"{text} %"

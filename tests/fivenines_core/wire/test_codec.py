@@ -29,26 +29,25 @@ def attempt(body: bytes) -> None:
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=300))
 def test_random_bytes_give_wire_errors_only(body: bytes) -> None:
-    """Noise is refused politely."""
     attempt(body)
 
 
 def test_mutated_batches_give_wire_errors_only() -> None:
     """Bytes flipped, cut, doubled and swapped in a good batch never raise anything else."""
-    dice = random.Random(5)
+    rng = random.Random(5)
     for _ in range(3000):
         body = bytearray(GOOD)
-        for _ in range(dice.randint(1, 6)):
-            at = dice.randrange(len(body))
-            match dice.randrange(4):
+        for _ in range(rng.randint(1, 6)):
+            at = rng.randrange(len(body))
+            match rng.randrange(4):
                 case 0:
-                    body[at] = dice.randrange(256)
+                    body[at] = rng.randrange(256)
                 case 1:
-                    del body[at : at + dice.randrange(1, 30)]
+                    del body[at : at + rng.randrange(1, 30)]
                 case 2:
-                    body[at:at] = body[: dice.randrange(1, 30)]
+                    body[at:at] = body[: rng.randrange(1, 30)]
                 case _:
-                    body[at:at] = dice.choice(
+                    body[at:at] = rng.choice(
                         [b"1e999", b"-1", b"null", b"[[[[", b'"\\ud800"', b"9" * 400, b"\x00", b"{}", b"true"]
                     )
             if not body:

@@ -41,11 +41,11 @@ def test_merge_is_associative_and_commutative_with_a_neutral_element(
 
 @pytest.mark.slow
 @given(st.lists(readings, max_size=20), st.randoms(use_true_random=False))
-def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Reading], dice: random.Random) -> None:
+def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Reading], rng: random.Random) -> None:
     """Readings shuffled and cut into batches anywhere give the ledger of one batch."""
     whole = merge.collect(given_readings, recused=False)
-    shuffled = dice.sample(given_readings, len(given_readings))
-    cut = dice.randint(0, len(shuffled))
+    shuffled = rng.sample(given_readings, len(given_readings))
+    cut = rng.randint(0, len(shuffled))
     pieces: dict[LedgerKey, CountVector] = {}
     for piece in (shuffled[:cut], shuffled[cut:]):
         for key, tally in merge.collect(piece, recused=False).items():
@@ -55,7 +55,7 @@ def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Readi
 
 @given(readings)
 def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
-    """Nothing is lost between a reading and its row but zeros."""
+    """Only zeros are dropped between a reading and its row."""
     ((key, tally),) = merge.collect([reading], recused=True).items()
     assert key == LedgerKey(interval_of(reading.at), reading.series, recused=True)
     assert merge.counts_of(tally) == {outcome: n for outcome, n in reading.counts.items() if n}
@@ -64,8 +64,8 @@ def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
 
 @pytest.mark.slow
 @given(rows)
-def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, CountVector]) -> None:
-    """A sealed interval is what was sealed, and equal rows are equal bytes."""
+def test_packed_columns_round_trip(given_rows: dict[columns.RowKey, CountVector]) -> None:
+    """Equal rows give equal bytes."""
     body = columns.pack(given_rows)
     assert columns.unpack(body) == given_rows
     assert columns.pack(dict(reversed(given_rows.items()))) == body
@@ -84,8 +84,8 @@ def test_late_rows_are_added_to_the_sealed_ones(
 
 @pytest.mark.slow
 @given(rows)
-def test_rolling_up_is_adding_up(given_rows: dict[columns.RowKey, CountVector]) -> None:
-    """The arrays' sums are those of a plain loop, and a group that is learnt later changes nothing."""
+def test_rollups_equal_a_plain_sum(given_rows: dict[columns.RowKey, CountVector]) -> None:
+    """A group that is added later changes nothing."""
     names = {
         number: make_series(host=f"az{number % 3 + 1}-canary-{number}", partition=f"p-{number}")
         for number in range(1, 51)

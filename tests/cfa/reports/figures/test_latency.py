@@ -41,7 +41,7 @@ def latency_figures(report: Report) -> dict[tuple[str, str], tuple[int, int, str
 
 async def test_slow_responses_count_against_their_own_objective(world: World) -> None:
     """A slow response is not a failure, and a failure is not slow. The limit does not change availability."""
-    await world.hear([answers(900, 100, failed=1000)])
+    await world.ingest([answers(900, 100, failed=1000)])
     report = await report_of(world, objectives=SLOW)
     assert latency_figures(report) == {("shop", "canary"): (1000, 100, "breach")}
     assert report.latency[0].ratio == 0.9
@@ -57,7 +57,7 @@ async def test_latency_is_reported_separately_for_each_source(world: World) -> N
         "operation": OperationClass.WRITE,
         "endpoint": None,
     }
-    await world.hear(
+    await world.ingest(
         [
             answers(500, 0),
             answers(0, 7, level=Level.CONFIRM),
@@ -76,7 +76,7 @@ async def test_latency_is_reported_separately_for_each_source(world: World) -> N
 
 
 async def test_unmeasured_latency_is_never_shown_as_100_percent(world: World, tmp_path: Path) -> None:
-    await world.hear([answers(0, 0, failed=9)])
+    await world.ingest([answers(0, 0, failed=9)])
     report = await report_of(world, objectives=SLOW)
     assert latency_figures(report) == {("shop", "canary"): (0, 0, "unobserved")}
     row = re.search(r"<tr><td><strong>shop</strong>.*not measured.*", render(report))
@@ -92,14 +92,14 @@ async def test_unmeasured_latency_is_never_shown_as_100_percent(world: World, tm
 
 async def test_the_page_shows_the_share_and_the_objective(world: World) -> None:
     """It says nothing about latency where no limit is set."""
-    await world.hear([answers(985, 15)])
+    await world.ingest([answers(985, 15)])
     page = render(await report_of(world, objectives=SLOW))
     assert ">98.50 %</td><td>99 % within 500 ms</td>" in page
     assert "<h3>Latency</h3>" not in render(await report_of(world))
 
 
 async def test_a_limit_between_the_standard_bounds_takes_the_place_of_the_next(world: World) -> None:
-    await world.hear([answers(900, 100)])
+    await world.ingest([answers(900, 100)])
     report = await report_of(world, objectives={"slow": {"shop": {"limit_ms": 300}}})
     assert latency_figures(report) == {("shop", "canary"): (1000, 100, "breach")}
     assert report.latency[0].limit_ms == 300

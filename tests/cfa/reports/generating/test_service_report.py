@@ -39,7 +39,7 @@ def check(service: str, day: int, counts: dict[Outcome, int], intervals: int = 2
 
 async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world: World) -> None:
     """In the report of that day, on the page and in the first line of the CSV file."""
-    await world.hear(check("shop", 2, DOWN))
+    await world.ingest(check("shop", 2, DOWN))
     report = await report_of(world, Period.parse("2025-11-26"))
     assert (headline(report).scope, headline(report).ratio, headline(report).verdict) == ("shop", 0.0, "breach")
     page = render(report)
@@ -52,7 +52,7 @@ async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world
 @pytest.mark.slow
 async def test_only_observed_time_is_assessed_and_the_page_says_how_much_it_was(world: World) -> None:
     """Five good hours of a week are no good week, and one bad day among five is a fifth."""
-    await world.hear([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
+    await world.ingest([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
     report = await report_of(world)
     assert (headline(report).ratio, round(headline(report).coverage, 3)) == (0.8, 0.714)
     assert [day.ratio for day in report.days if day.scope == "shop"] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
@@ -64,7 +64,7 @@ async def test_a_service_is_listed_by_name_against_its_own_objective(world: Worl
     """Its parts' counts are its own, the worst service is first, and none of them is called a table."""
     counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
     sold = Reading(series=counters, at=WEEK.start, counts={Outcome.SUCCESS: 90, Outcome.SERVER_FAULT: 10})
-    await world.hear([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
+    await world.ingest([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
     report = await report_of(world, objectives={"tables": {"shop": 0.99}})
     assert [(one.service, one.objective) for one in report.uptime] == [("shop", 0.99), ("mail", 0.9999)]
     assert [one.ratio for one in report.pick(vantage="server", view="requests", scope_kind="service")] == [0.9]
@@ -81,7 +81,7 @@ async def test_a_service_is_listed_by_name_against_its_own_objective(world: Worl
 async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(world: World) -> None:
     """The region has the SLA's view and credits, and the service shows what customers experienced."""
     store = Reading(series=make_series(), at=WEEK.start, counts={Outcome.SERVER_FAULT: 9})
-    await world.hear([*check("shop", 0, DOWN), store])
+    await world.ingest([*check("shop", 0, DOWN), store])
     page = render(await report_of(world, sla="dynamodb"))
     assert page.index(">0 %</b>") < page.index("SLA view") < page.index("service credit")
     plain = await report_of(world)
@@ -91,16 +91,16 @@ async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(
 
 async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world: World) -> None:
     counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
-    await world.hear([*check("shop", 0, DOWN, 3), Reading(series=counters, at=WEEK.start, counts=UP)])
+    await world.ingest([*check("shop", 0, DOWN, 3), Reading(series=counters, at=WEEK.start, counts=UP)])
     alone = await report_of(world)
-    await world.hear([*check("mail", 0, DOWN, 5), Reading(series=make_series(), at=WEEK.start, counts=DOWN)])
+    await world.ingest([*check("mail", 0, DOWN, 5), Reading(series=make_series(), at=WEEK.start, counts=DOWN)])
     audience = Audience(services=("shop",))
     assert await compute_report(CfaConfig(), WEEK, world.reader, (), alone.computed_at, audience=audience) == alone
 
 
 async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Path) -> None:
     """A check's counts also appear under a table and an endpoint, marked as a service's. The SLA's view comes last."""
-    await world.hear(check("shop", 0, DOWN))
+    await world.ingest(check("shop", 0, DOWN))
     write_report(await report_of(world), ("csv",), tmp_path)
     with (tmp_path / "fivenines-2025-W48-figures.csv").open(encoding="utf-8-sig") as file:
         lines = list(csv.DictReader(file))
@@ -123,7 +123,7 @@ async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Pat
 
 async def test_times_are_readable_beside_their_seconds(world: World, tmp_path: Path) -> None:
     """In ISO 8601 and UTC."""
-    await world.hear(check("shop", 0, UP, 1))
+    await world.ingest(check("shop", 0, UP, 1))
     write_report(await report_of(world), ("csv",), tmp_path)
     with (tmp_path / "fivenines-2025-W48-intervals.csv").open(encoding="utf-8-sig") as file:
         (line,) = csv.DictReader(file)
@@ -133,7 +133,7 @@ async def test_times_are_readable_beside_their_seconds(world: World, tmp_path: P
 @pytest.mark.slow
 async def test_reading_an_hour_at_a_time_gives_the_same_report(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     """With many checks and locations, a day does not fit in memory. The region's budget includes the day before."""
-    await world.hear(check("shop", 1, DOWN, 6) + check("shop", 2, UP) + check("mail", 2, DOWN, 30))
+    await world.ingest(check("shop", 1, DOWN, 6) + check("shop", 2, UP) + check("mail", 2, DOWN, 30))
     day = Period.parse("2025-11-26")
     by_day = await report_of(world, day)
     monkeypatch.setattr("cfa.services.reading.CHUNK_BYTES", -1)

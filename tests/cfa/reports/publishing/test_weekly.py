@@ -120,7 +120,7 @@ async def fill_ledger(folder: Path) -> None:
     borders = [utc(text) + step for text in ("09-25T23:00", "10-18T22:00", "10-25T23:00") for step in (-300, 0)]
     for at in sorted((*borders, *range(int(utc("09-23T09:00")), int(utc("10-25T12:00")), 2 * 86400))):
         counts = {one: rng.randint(1, 9) for one in Outcome} | {Outcome.SUCCESS: rng.randint(4000, 9000)}
-        await world.hear([Reading(series=series, at=at, counts=counts)])
+        await world.ingest([Reading(series=series, at=at, counts=counts)])
     now = utc("10-26T06:00")
     await world.writer.work(lambda ledger: ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000))
     await world.keep(now)

@@ -127,8 +127,7 @@ def complaint(kind, text, **more):
         "n > :nine AND (s = :x OR (n = :ten AND NOT yes <> :true))",
     ],
 )
-def test_true_conditions(text):
-    """These hold for the item."""
+def test_conditions_that_hold_for_the_item_are_true(text):
     assert holds(text)
 
 
@@ -151,8 +150,7 @@ def test_true_conditions(text):
         "n = :nine AND n = :ten OR s = :x",
     ],
 )
-def test_false_conditions(text):
-    """These do not, whatever is absent or of another type."""
+def test_conditions_on_absent_or_mistyped_attributes_are_false(text):
     assert not holds(text)
 
 
@@ -193,15 +191,14 @@ def test_false_conditions(text):
         ),
     ],
 )
-def test_updates(text, expected):
-    """Each clause changes what it names, computed from the item as it was, and leaves the old item alone."""
+def test_each_update_clause_changes_only_what_it_names(text, expected):
+    """Values are computed from the old item, which is left unchanged."""
     before = repr(ITEM)
     assert changes(text) == expected
     assert repr(ITEM) == before
 
 
-def test_an_update_creates_the_item():
-    """An update of nothing begins with the key."""
+def test_an_update_of_a_missing_item_creates_it_from_the_key():
     result = updated("SET n = :one", None)
     assert result.old is None
     assert result.new == {"pk": {"S": "p"}, "sk": {"S": "s"}, "n": {"N": "1"}}
@@ -222,15 +219,13 @@ def test_an_update_creates_the_item():
         ("REMOVE n.x", "The document path provided in the update expression is invalid for update"),
     ],
 )
-def test_impossible_updates(text, expected):
-    """What does not fit the item is an InvalidWrite."""
+def test_an_update_that_does_not_fit_the_item_is_an_invalid_write(text, expected):
     with pytest.raises(InvalidWrite) as caught:
         updated(text)
     assert str(caught.value) == expected
 
 
-def test_a_false_condition_carries_the_item():
-    """The leader says what it saw."""
+def test_a_false_condition_returns_the_item():
     parameters = request(ConditionExpression="n = :one") | {"Item": ITEM}
     with pytest.raises(ConditionFailed) as caught:
         evaluate(WriteRequest(operation="PutItem", parameters=parameters), TABLE, ITEM)
@@ -338,13 +333,12 @@ def test_a_false_condition_carries_the_item():
         ),
     ],
 )
-def test_complaints(kind, text, expected):
-    """DynamoDB's own words for what is wrong with an expression."""
+def test_errors_use_dynamodbs_wording(kind, text, expected):
     assert complaint(kind, text) == expected
 
 
 def test_names_and_values_must_be_used_and_well_formed():
-    """Spare, empty and misnamed placeholders are refused."""
+    """Unused, empty and misnamed placeholders are rejected."""
     used = complaint(
         "ConditionExpression", "n = :ten", ExpressionAttributeValues={":ten": {"N": "1"}, ":spare": {"N": "1"}}
     )
@@ -372,8 +366,7 @@ def test_names_and_values_must_be_used_and_well_formed():
         ("n.x, s[0]", {}),
     ],
 )
-def test_projections(text, expected):
-    """Only what is named is shown, at its place."""
+def test_a_projection_returns_only_the_named_attributes(text, expected):
     assert project(ITEM, binding.bind(request(ProjectionExpression=text), binding.PROJECTION).projection) == expected
 
 
@@ -411,7 +404,7 @@ def test_key_conditions_become_bounds():
         ),
     ],
 )
-def test_key_conditions_that_cannot_be(text, expected):
+def test_invalid_key_conditions_are_rejected(text, expected):
     """A query needs one partition key and at most one range of sort keys."""
     values = {"p": {"S": "p"}, "q": {"S": "q"}, "n": {"N": "1"}}
     used = {k: v for k, v in values.items() if f":{k}" in text}
@@ -421,8 +414,7 @@ def test_key_conditions_that_cannot_be(text, expected):
 
 
 @given(st.binary(min_size=1, max_size=6), st.binary(max_size=6))
-def test_the_end_of_a_prefix(prefix, other):
-    """Exactly the bytes that begin with a prefix lie between it and the end of the prefix."""
+def test_a_prefix_and_its_end_bound_exactly_the_keys_that_begin_with_it(prefix, other):
     end = after_prefix(prefix)
     assert (prefix <= other and (end is None or other < end)) is other.startswith(prefix)
 

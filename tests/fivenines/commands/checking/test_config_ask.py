@@ -24,7 +24,7 @@ def written(folder: Path, checks: list[object], destinations: list[object]) -> s
     return str(path)
 
 
-def test_all_is_well_when_everybody_answers_and_the_test_page_arrives_with_its_end(tmp_path: Path) -> None:
+def test_healthy_checks_pass_and_the_test_page_arrives_with_its_resolution(tmp_path: Path) -> None:
     with site() as shop, site() as hook:
         path = written(tmp_path, [{"kind": "http", "name": "shop", "url": shop.url()}], [{"kind": "webhook", "url": hook.url()}])  # fmt: skip
         done = RUN.invoke(app, ["config", "check", "--ask", "--config", path])
@@ -63,13 +63,13 @@ def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_
         path = written(tmp_path, checks, [{"kind": "webhook", "url": nobody}])
         done = RUN.invoke(app, ["config", "check", "--ask", "--config", path, "--json"])
     assert done.exit_code == 1, done.output
-    said = json.loads(done.stdout)
-    assert [one["reason"] for one in said["checks"]] == ["connect_refused", "unexpected_status", "misconfigured", "misconfigured"]  # fmt: skip
-    assert [one["remedy"] for one in said["checks"]][1] == "Check its log and its last deployment."
-    assert [one["ok"] for one in said["destinations"]] == [False]
+    output = json.loads(done.stdout)
+    assert [one["reason"] for one in output["checks"]] == ["connect_refused", "unexpected_status", "misconfigured", "misconfigured"]  # fmt: skip
+    assert [one["remedy"] for one in output["checks"]][1] == "Check its log and its last deployment."
+    assert [one["ok"] for one in output["destinations"]] == [False]
 
 
-def test_without_ask_nobody_is_asked(tmp_path: Path) -> None:
+def test_without_ask_nothing_is_probed(tmp_path: Path) -> None:
     with site() as shop:
         path = written(tmp_path, [{"kind": "http", "name": "shop", "url": shop.url()}], [])
         done = RUN.invoke(app, ["config", "check", "--config", path])

@@ -66,7 +66,7 @@ def test_a_failure_notifies_nobody_and_shows_no_secret(flags, monkeypatch):
     assert not flags or json.loads(done.stdout)["ok"] is False
 
 
-def test_what_cannot_be_tested_is_a_wrong_setup():
+def test_a_check_that_cannot_be_run_is_a_setup_error():
     with site() as shop:
         far = {"url": shop.url(), "from": "paris"}
         for services, words, message in (

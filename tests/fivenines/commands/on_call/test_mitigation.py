@@ -22,7 +22,7 @@ ACTION: dict[str, Any] = {
         ({"done_at": None}, "begun; whether it was done is not known"),
     ],
 )
-def test_what_came_of_an_action_is_said_in_words(changes: dict[str, Any], end: str) -> None:
+def test_an_actions_outcome_is_printed_in_words(changes: dict[str, Any], end: str) -> None:
     """When it was, which hook, for which incident, and how it ended."""
     line = _format_action(ACTION | changes)
     assert line.startswith("2025-11-24 16:00:00  shift-zone")

@@ -26,7 +26,10 @@ RUN = CliRunner()
 
 @pytest.fixture(scope="module")
 def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """The configuration of a judgement that listens, with a token, and hears of no collector; one runs beside it for its ledger."""
+    """The configuration of a running alarm engine with a token and no feed.
+
+    A collector runs beside it for its ledger.
+    """
     folder = tmp_path_factory.mktemp("operators")
     (folder / "token").write_text("Sesam-öffne-dich\r\n", encoding="utf-8-sig")
     cfa = {"host": "127.77.7.1", "port": free_port(), "data_dir": str(folder / "cfa"), "collector": "http://127.77.7.1:9", "operator_token_file": str(folder / "token")}  # fmt: skip
@@ -37,15 +40,15 @@ def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     loop = asyncio.new_event_loop()
 
     async def serve() -> None:
-        judges, collects = asyncio.Event(), asyncio.Event()
+        engine_ready, collects = asyncio.Event(), asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(server.run(CfaConfig.model_validate(cfa), judges))
+            tasks.create_task(server.run(CfaConfig.model_validate(cfa), engine_ready))
             tasks.create_task(collector.process.run(CollectorConfig.model_validate(ledger), collects))
-            await judges.wait()
+            await engine_ready.wait()
             await collects.wait()
             started.set()
 
-    def life() -> None:
+    def run_engine() -> None:
         asyncio.set_event_loop(loop)
         work = loop.create_task(serve())
         loop.call_soon(lambda: None)
@@ -54,7 +57,7 @@ def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         except asyncio.CancelledError:
             return
 
-    thread = threading.Thread(target=life, daemon=True)
+    thread = threading.Thread(target=run_engine, daemon=True)
     thread.start()
     assert started.wait(20)
     yield path
@@ -67,8 +70,8 @@ def run(config: Path, *words: str) -> tuple[int, str]:
     return found.exit_code, found.output
 
 
-def test_a_silence_from_its_beginning_to_its_end(config: Path) -> None:
-    """Added, listed as text and JSON, expired; expired twice is refused with the reason."""
+def test_a_silence_is_added_listed_and_expired(config: Path) -> None:
+    """Expiring it twice is rejected with the reason."""
     status, made = run(
         config, "silence", "add", "--scope", "zone=az1", "--for", "1h", "--by", "ann", "--comment", "w", "--json"
     )
@@ -85,7 +88,7 @@ def test_a_silence_from_its_beginning_to_its_end(config: Path) -> None:
     assert json.loads(run(config, "silence", "list", "--all", "--json")[1])[0]["expired_by"] == "bob"
 
 
-def test_a_comment_keeps_what_was_pasted_and_cannot_steer_the_terminal(config: Path) -> None:
+def test_a_comment_keeps_pasted_text_and_cannot_control_the_terminal(config: Path) -> None:
     """Also: a zone that is yet to come is accepted on request, and the answer repeats the time."""
     comment = "error:\tno\u00a0route\r\n\x1b[2Jagain"
     status, made = run(
@@ -97,8 +100,8 @@ def test_a_comment_keeps_what_was_pasted_and_cannot_steer_the_terminal(config: P
     assert run(config, "silence", "expire", made.split(":")[0])[0] == 0
 
 
-def test_maintenance_is_listed_apart(config: Path) -> None:
-    """A window is no silence; of a table there is none."""
+def test_maintenance_is_listed_separately_from_silences(config: Path) -> None:
+    """A table cannot have a window."""
     status, made = run(config, "maintenance", "add", "--scope", "zone=az2", "--for", "2h", "--by", "ann")
     assert status == 0, made
     name = made.split(":")[0]
@@ -200,8 +203,8 @@ def test_errors_say_what_to_do(config: Path, words: list[str], remedy: str) -> N
     assert remedy in text
 
 
-def test_incidents_are_listed_as_before(config: Path) -> None:
-    """Without a word, and with ``list``; exit status 0 while none is open."""
+def test_incidents_are_listed_with_or_without_the_list_subcommand(config: Path) -> None:
+    """The exit status is 0 while none is open."""
     assert run(config, "incidents", "--state", "open") == (0, "no open incidents\n")
     assert run(config, "incidents", "list")[0] == 0
 
@@ -218,24 +221,24 @@ def test_a_password_in_the_address_is_refused_and_not_repeated(config: Path) -> 
     assert (status, "read_token_file" in text, "s3cret" in text) == (2, True, False)
 
 
-def test_nobody_there_is_told_with_the_remedy(config: Path) -> None:
-    """A judgement that does not answer is no traceback."""
+def test_an_unreachable_engine_is_reported_with_a_remedy(config: Path) -> None:
+    """There is no traceback."""
     status, text = run(config, "silence", "list", "--cfa", "http://127.77.7.1:1")
     assert (status, "fivenines cfa run" in text) == (2, True)
 
 
 @pytest.mark.parametrize(
-    ("told", "said"),
+    ("times", "expected"),
     [
         ({}, "nobody notified: no destination accepts tickets"),
         ({"oncall": 1.0, "chat": None}, "oncall, chat (pending)"),
     ],
 )
-def test_a_ticket_says_where_it_went(told: dict[str, float | None], said: str) -> None:
-    assert said in incident_text(read(incident(severity="ticket").to_json() | {"told": told}, IncidentView))
+def test_a_ticket_says_where_it_went(times: dict[str, float | None], expected: str) -> None:
+    assert expected in incident_text(read(incident(severity="ticket").to_json() | {"told": times}, IncidentView))
 
 
-def test_an_incident_as_text_tells_who_took_it_and_why_it_is_over() -> None:
+def test_an_incident_as_text_shows_who_acknowledged_it_and_why_it_ended() -> None:
     """Everything that operators added is there."""
     one = incident(acknowledged_at=1.0, acknowledged_by="bob", muted_by=("s-1",), folded_into="i-two").to_json()
     one["recovery"] = {"successes": 138, "hosts": ["a", "b"], "quiet_seconds": 46.0, "share_at_most": 0.02147}

@@ -32,16 +32,16 @@ SPAN = ["--from", "2025-11-24T16:00:00Z", "--to", "2025-11-24T16:05:00Z"]
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folders of a collector and a judgement that have lived through an outage."""
+    """The folders of a collector and an alarm engine that have recorded an outage."""
     folder = tmp_path_factory.mktemp("backtest")
     paths = {"collector": {"data_dir": str(folder / "collector")}, "cfa": {"data_dir": str(folder / "cfa")}}
     (folder / "fivenines.yaml").write_text(yaml.safe_dump({"state_dir": str(folder / "none"), **paths}))
     world = World(seed=3)
     world.during(OUTAGE, 20.0, refused)
-    judge, events = Evaluator(CfaConfig()), []
+    evaluator, events = Evaluator(CfaConfig()), []
     ledger = Ledger(folder / "collector")
     for entry in world.run(SECONDS):
-        events += judge.step(entry)
+        events += evaluator.step(entry)
         one = (
             ScrapeSubmission(zone=entry.zone, readings=entry.readings, targets=entry.targets)
             if entry.vantage is Vantage.SERVER
@@ -65,7 +65,7 @@ def run(stack: Path, *more: str) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-def test_both_policies_stand_side_by_side(stack: Path) -> None:
+def test_both_policies_are_shown_side_by_side(stack: Path) -> None:
     """Today's policy keeps the recorded page; a lax one misses it, which is a finding."""
     (stack / "new.yaml").write_text("false_pages_per_year: 1.0e-250\n")
     status, out = run(stack, *SPAN, "--policy", str(stack / "new.yaml"))
@@ -77,8 +77,8 @@ def test_both_policies_stand_side_by_side(stack: Path) -> None:
 
 
 @pytest.mark.slow
-def test_json_and_the_ledger_beyond_the_feed(stack: Path, tmp_path: Path) -> None:
-    """Without the feed the intervals answer, and it is said that nothing was kept whole; the page is still there: exit status 0."""
+def test_beyond_the_feed_the_backtest_uses_the_ledgers_intervals(stack: Path, tmp_path: Path) -> None:
+    """The JSON says that no entry was kept whole. The page is still found, so the exit status is 0."""
     with sqlite3.connect(database_path(stack / "collector")) as database:
         rows = database.execute("SELECT * FROM feed").fetchall()
         database.execute("DELETE FROM feed")
@@ -94,8 +94,8 @@ def test_json_and_the_ledger_beyond_the_feed(stack: Path, tmp_path: Path) -> Non
 
 
 @pytest.mark.slow
-def test_wrong_use_is_said(stack: Path, tmp_path: Path) -> None:
-    """No data, a time that is none, a key that is unknown: exit status 2."""
+def test_usage_errors_exit_with_2(stack: Path, tmp_path: Path) -> None:
+    """The cases are no data, an invalid time and an unknown key."""
     assert run(stack, "--from", "2h")[0] == 2
     assert run(stack, "--from", "yesterday")[0] == 2
     assert run(stack, "--from", "1h", "--to", "2h")[0] == 2

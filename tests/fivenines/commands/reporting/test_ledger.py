@@ -41,8 +41,10 @@ def fivenines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., 
 
 
 @pytest.mark.slow
-def test_verify_says_whole_or_names_the_finding(fivenines: Callable[..., tuple[int, str]], tmp_path: Path) -> None:
-    """For people and for scripts."""
+def test_verify_reports_an_intact_ledger_or_names_the_finding(
+    fivenines: Callable[..., tuple[int, str]], tmp_path: Path
+) -> None:
+    """It does so as text and as JSON."""
     status, text = fivenines("verify")
     assert (status, text.split(":")[0]) == (0, "whole")
     path = min((tmp_path / "collector" / "history" / "intervals").rglob("*.parquet"))
@@ -58,7 +60,7 @@ def test_verify_says_whole_or_names_the_finding(fivenines: Callable[..., tuple[i
 
 
 @pytest.mark.slow
-def test_exclusions_are_said_listed_and_undone(fivenines: Callable[..., tuple[int, str]]) -> None:
+def test_exclusions_are_added_listed_and_undone(fivenines: Callable[..., tuple[int, str]]) -> None:
     """Without a running collector they are written down for its next start; nothing is excluded without a reason."""
     span = ("--start", "2025-11-25T00:00:00Z", "--end", "2025-11-25T01:00:00Z")
     assert fivenines("exclude", *span)[0] == 2
@@ -90,19 +92,18 @@ def test_an_exclusion_names_what_was_counted(fivenines: Callable[..., tuple[int,
     assert "exclusion 1: from 2025-11-25 00:00:00 until 2025-11-25 01:00:00 UTC" in text
 
 
-def test_availability_needs_a_collector(fivenines: Callable[..., tuple[int, str]]) -> None:
-    """And says so."""
+def test_availability_says_that_it_needs_a_collector(fivenines: Callable[..., tuple[int, str]]) -> None:
     status, text = fivenines("availability", "--table", "orders")
     assert (status, "fivenines collector run" in text) == (2, True)
 
 
-def test_a_name_that_nobody_has_seen_is_not_well(
+def test_an_unknown_name_is_not_reported_as_healthy(
     fivenines: Callable[..., tuple[int, str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """For people in words, for scripts by the exit status."""
+    """Both the text and the exit status say so."""
 
-    async def get(_client: LedgerClient, path: str, asked: dict[str, str]) -> list[Any]:
-        assert (path, asked["table"]) == ("/v1/availability", "ordesr")
+    async def get(_client: LedgerClient, path: str, parameters: dict[str, str]) -> list[Any]:
+        assert (path, parameters["table"]) == ("/v1/availability", "ordesr")
         return []
 
     monkeypatch.setattr(LedgerClient, "get", get)

@@ -12,10 +12,10 @@ from fivenines.embedded.resolved import save
 from fivenines_core.model.release import __version__
 
 
-def test_a_part_runs_by_the_named_file_whatever_a_stack_has_left_there(
+def test_a_component_uses_the_named_file_rather_than_a_stacks_resolved_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The configuration that an embedded stack resolved in the same folder is used without a file, and not instead of one."""
+    """The resolved configuration in the same folder is used only when no file is named."""
     served: list[int] = []
     monkeypatch.setattr(
         "fivenines.commands.running.components.serve",

@@ -46,16 +46,16 @@ def text_of(body: dict[str, Any], incidents: list[dict[str, Any]], width: int = 
     return output.getvalue()
 
 
-def test_a_well_region_says_so_and_an_unasked_half_is_not_green() -> None:
-    """The banner says so in the console's words; the pooled half that nobody asked shows a dash."""
+def test_a_healthy_region_says_so_and_unprobed_cells_are_not_green() -> None:
+    """The banner uses the console's words, and the unprobed pooled half shows a dash."""
     shown = text_of(status(), [])
     assert "✓ All healthy\nNo failures in the last minute" in shown
     assert "●4  ·–" in shown
     assert "97.0 %" not in shown  # the budget earned so far would contradict the one on every other screen
 
 
-def test_every_operation_that_is_asked_has_its_row_and_no_other() -> None:
-    """Seldom ones too, also a kind that is new to the table; what nobody asks takes no room."""
+def test_every_probed_operation_has_a_row_and_no_other_does() -> None:
+    """This includes rare operations, and kinds that the table does not know."""
     cell = status()["matrix"][0]
     shown = text_of(status(matrix=[cell | {"operation": name} for name in ("control", "batch", "scan")]), [])
     assert shown.index("batch") < shown.index("control") < shown.index("scan")
@@ -76,7 +76,7 @@ def test_checks_have_a_table_of_their_own() -> None:
 
 
 def test_a_starting_stack_and_a_paging_one_say_so() -> None:
-    """Before every cell has answered nothing is called well; a page is the first thing one reads."""
+    """Nothing is called healthy before every cell has responded, and a page is shown first."""
     assert "Measuring… 40 of 72 cells" in text_of(status(ready=False, cells_answered=40), [])
     incident = {"id": "i-1", "severity": "page", "summary": "az1 fails reads and writes", "opened_at": 0.0, "scope": {"zone": "az1"}, "operations": ["read"],
                 "side": "both", "state": "open"}  # fmt: skip
@@ -94,8 +94,7 @@ def test_an_incident_that_is_just_over_is_named_and_not_listed_as_open() -> None
     assert "i-1" not in shown
 
 
-def test_sick_witnesses_and_silent_servers_are_named() -> None:
-    """Who is recused, and who does not answer, is below the tables."""
+def test_untrusted_hosts_and_silent_servers_are_named_below_the_tables() -> None:
     shown = text_of(
         status(
             recused=[{"host": "az1-canary-1", "reasons": ["host_lag"]}], targets=[{"target": "az1-node-1", "up": False}]

@@ -84,27 +84,27 @@ def test_without_a_scheme_the_one_that_answers_is_found_and_the_certificate_is_s
 
 
 @pytest.mark.parametrize(
-    ("status", "headers", "said"),
+    ("status", "headers", "expected"),
     [
         (500, {}, "Check its log"),
         (301, {"Location": "/loop"}, "watch that address"),
         (404, {}, "correct the path"),
     ],
 )
-def test_what_does_not_answer_well_is_written_only_if_that_is_wanted(
-    here: Path, status: int, headers: dict[str, str], said: str
+def test_a_failing_service_is_written_only_on_request(
+    here: Path, status: int, headers: dict[str, str], expected: str
 ) -> None:
     with site() as shop:
         shop.status, shop.headers = status, headers
         refused = watch(shop.url())
         assert refused.exit_code == 1
-        assert said in refused.output
+        assert expected in refused.output
         assert not here.exists()
         assert watch(shop.url(), "--anyway").exit_code == 0
         assert watched(here) == [("127.0.0.1", shop.url())]
 
 
-def test_nobody_there_is_a_finding_with_a_remedy(here: Path) -> None:
+def test_an_unreachable_service_is_a_finding_with_a_remedy(here: Path) -> None:
     done = watch(f"localhost:{free_port()}/health")
     assert done.exit_code == 1
     assert "connect_refused" in done.output
@@ -113,7 +113,7 @@ def test_nobody_there_is_a_finding_with_a_remedy(here: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("options", "said"),
+    ("options", "expected"),
     [
         (["--notify", "pigeon:home"], "webhook:URL"),
         (["--notify", "mailto:ops@shop.example"], "--mail-server"),
@@ -124,11 +124,11 @@ def test_nobody_there_is_a_finding_with_a_remedy(here: Path) -> None:
         (["--objective", "100"], "99.9 %"),
     ],
 )
-def test_wrong_options_are_refused_with_what_would_be_right(here: Path, options: list[str], said: str) -> None:
+def test_wrong_options_are_rejected_with_the_valid_form(here: Path, options: list[str], expected: str) -> None:
     with site() as shop:
         done = watch(shop.url(), *options)
     assert done.exit_code == 2, done.output
-    assert said in done.output
+    assert expected in done.output
     assert not here.exists()
 
 

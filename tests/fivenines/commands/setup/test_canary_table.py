@@ -59,7 +59,7 @@ def test_it_creates_the_table_once_and_prints_the_policy_for_it(tmp_path: Path, 
     assert first["policy"]["Statement"][0]["Resource"] == found["TableArn"]
 
 
-def test_config_check_looks_whether_the_table_is_there(tmp_path: Path, port: int, table: str) -> None:
+def test_config_check_verifies_that_the_table_exists(tmp_path: Path, port: int, table: str) -> None:
     run(tmp_path, port, "--print-policy", table=table)
     check = ["config", "check", "--ask", "--config", str(tmp_path / "fivenines.yaml")]
     missing = CliRunner().invoke(app, check)
@@ -85,7 +85,7 @@ def test_a_table_with_other_keys_is_not_taken(tmp_path: Path, port: int, table: 
     assert "other keys: id (N)" in result.stderr
 
 
-def test_the_policy_alone_asks_nobody(tmp_path: Path) -> None:
+def test_printing_only_the_policy_needs_no_connection(tmp_path: Path) -> None:
     """The port is closed."""
     result = run(tmp_path, free_port(), "--print-policy", table="canary")
     assert result.exit_code == 0
@@ -99,15 +99,15 @@ def test_a_store_that_is_not_reached_is_named_with_the_reason(tmp_path: Path) ->
     assert "carts/canary: 127.0.0.1 is not reached: connect_refused" in result.stderr
 
 
-def test_a_service_that_is_not_there_is_answered_with_those_that_are(tmp_path: Path) -> None:
-    """Exit status 2: a mistake of the one who typed."""
+def test_an_unknown_service_is_rejected_with_the_known_ones(tmp_path: Path) -> None:
+    """It is a usage error, with exit status 2."""
     result = run(tmp_path, free_port(), "--service", "cart", table="canary")
     assert result.exit_code == 2
     assert "there: carts" in result.stderr
 
 
 def test_the_policy_holds_what_the_operations_need_and_no_more() -> None:
-    """ListTables only with `control`, and nowhere but there all resources."""
+    """ListTables is included only with `control`, and is the only action allowed on all resources."""
     host = "dynamodb.cn-north-1.amazonaws.com.cn"
     (table,) = tables(CanaryConfig(endpoints=(EndpointConfig(name="db", host=host),)))
     (only,) = policy(table, ("write", "strong_read"))["Statement"]

@@ -98,7 +98,7 @@ def test_a_damaged_registry_is_not_taken_for_an_empty_one():
     assert "locations.json is damaged" in run("config", "check", status=2).stderr
 
 
-def test_mistakes_on_the_command_line(file):
+def test_mistakes_on_the_command_line_are_explained(file):
     assert "HOST:PORT" in run("up", "--listen", "10.0.0.5", status=2).stderr
     assert "after the command" in run("locations", "--config", str(file), "add", "az1", status=2).stderr
     file.unlink()

@@ -38,13 +38,16 @@ def test_a_span_is_repeated_in_utc_and_local_time() -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("TZ", "CET-1")
         time.tzset()
-        said = format_time_range(NINE, NINE + 1800)
+        expected_text = format_time_range(NINE, NINE + 1800)
     time.tzset()
-    assert "from 2026-02-03 09:00:00 until 2026-02-03 09:30:00 UTC (local time: 2026-02-03 10:00:00 CET until" in said
+    assert (
+        "from 2026-02-03 09:00:00 until 2026-02-03 09:30:00 UTC (local time: 2026-02-03 10:00:00 CET until"
+        in expected_text
+    )
 
 
 @pytest.mark.parametrize(
-    ("line", "said"),
+    ("line", "expected_text"),
     [
         ("ledger exclude --zone az1 --zone=az2", "--zone is given 2 times"),
         ("cluster archive list -c a.yaml --config b.yaml", "--config is given 2 times"),
@@ -52,10 +55,10 @@ def test_a_span_is_repeated_in_utc_and_local_time() -> None:
         ("report --weak 1", "No such option"),
     ],
 )
-def test_repeated_options_add_up_or_are_refused(line: str, said: str) -> None:
+def test_repeated_options_add_up_or_are_refused(line: str, expected_text: str) -> None:
     """In commands of any depth, under any spelling of the option."""
     result = CliRunner().invoke(app, line.split())
-    assert (result.exit_code, said in result.output) == (2, True)
+    assert (result.exit_code, expected_text in result.output) == (2, True)
 
 
 @pytest.mark.parametrize("command", ["rules", "dashboards"])

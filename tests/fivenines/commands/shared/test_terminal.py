@@ -53,12 +53,12 @@ def test_the_help_lists_every_command_with_a_whole_sentence() -> None:
 
 
 def test_the_shell_completes_values() -> None:
-    asked = {
+    completions = {
         "_FIVENINES_COMPLETE": "complete_bash",
         "COMP_WORDS": "fivenines maintenance add --repeat w",
         "COMP_CWORD": "4",
     }
-    assert CliRunner().invoke(app, env=asked).stdout.split() == ["weekdays", "weekly"]
+    assert CliRunner().invoke(app, env=completions).stdout.split() == ["weekdays", "weekly"]
 
 
 async def test_slow_work_shows_on_the_terminal_and_not_in_the_output(capsys: pytest.CaptureFixture[str]) -> None:

@@ -88,8 +88,7 @@ def histories(draw):
 @pytest.mark.slow
 @settings(max_examples=400, deadline=None)
 @given(histories())
-def test_the_checker_says_what_trying_every_order_says(history):
-    """Whatever the history, the quick search and the naive one agree."""
+def test_the_checker_agrees_with_brute_force(history):
     assert (check_linearizable(history, SLOTS) is None) == possible(history)
 
 
@@ -107,7 +106,7 @@ def test_an_acknowledged_write_must_be_read(lost):
         assert "read k" in problem
 
 
-def test_a_write_of_unknown_outcome_may_come_late_but_not_go_again():
+def test_a_write_of_unknown_outcome_may_appear_late_but_not_disappear():
     """It may be seen by the second read and not by the first; never by the first and not by the second."""
     write = operation(0, OperationKind.PUT, 0, 1, value="v0", outcome=OperationOutcome.UNKNOWN)
 
@@ -143,7 +142,7 @@ def test_a_range_is_one_instant():
 
 
 def test_long_histories_are_quick():
-    """Hundreds of overlapping operations of four clients are judged in milliseconds."""
+    """Hundreds of overlapping operations of four clients are checked in milliseconds."""
     history, state = [], None
     for number in range(600):
         at = number * 1.0

@@ -43,9 +43,9 @@ def test_a_table_is_restored_through_the_stores_api(archive, command, tmp_path):
             "--archive", archive, "--endpoint", world.url(), "--json",
         )  # fmt: skip
         assert status == 0, err
-        told = json.loads(out)
-        assert (told["items"], sum(p["items"] for p in told["partitions"])) == (17, 17)
-        assert any(p["later_changes_archived"] for p in told["partitions"])
+        result = json.loads(out)
+        assert (result["items"], sum(p["items"] for p in result["partitions"])) == (17, 17)
+        assert any(p["later_changes_archived"] for p in result["partitions"])
         items = world.client().scan(TableName="orders-before")["Items"]
         assert sorted(int(item["n"]["N"]) for item in items) == list(range(1, 18))
         assert "17 of 17 items" in err
@@ -72,10 +72,10 @@ def test_each_partition_whose_archive_ends_early_is_named(archive, command, tmp_
         assert "warning" not in err
 
 
-def test_what_cannot_be_restored_is_said(archive, command):
-    """A time that is none, an unknown table, no stack and no archive: one sentence each, exit status 2."""
+def test_an_impossible_restore_is_explained(archive, command):
+    """An invalid time, an unknown table, no stack and no archive each give one sentence and exit status 2."""
     to = ("--as", "new", "--archive", archive, "--endpoint", "http://127.77.9.2:1")
-    for words, said in [
+    for words, expected in [
         (("--table", "orders", "--at", "yesterday", *to), "write it like 2026-11-24T12:00:00Z"),
         (("--table", "orders", "--at", "2999-01-01T00:00:00Z", *to), "future"),
         (("--table", "nothing", *to), "it knows: orders"),
@@ -83,11 +83,11 @@ def test_what_cannot_be_restored_is_said(archive, command):
         (("--table", "orders", "--as", "new", "--archive", "/nowhere", *to[4:]), "no folder"),
     ]:
         status, _, err = command("restore", *words)
-        assert (status, said in err) == (2, True), (words, err)
+        assert (status, expected in err) == (2, True), (words, err)
 
 
-def test_a_whole_archive_verifies_and_a_damaged_one_does_not(archive, command):
-    """Exit status 0 when all is well; 1 with the object's name when a byte has changed."""
+def test_an_intact_archive_verifies_and_a_damaged_one_does_not(archive, command):
+    """The exit status is 0, or 1 with the object's name when a byte has changed."""
     status, out, _ = command("archive", "verify", "--archive", archive)
     assert (status, "4 groups, 0 findings" in out) == (0, True), out
     status, out, _ = command("archive", "list", "--archive", archive, "--group", "orders", "--json")
@@ -108,8 +108,8 @@ def test_a_whole_archive_verifies_and_a_damaged_one_does_not(archive, command):
     assert (status, "checksum" in err) == (1, True)
 
 
-def test_the_configured_archive_is_used_and_a_wrong_one_is_said(archive, command, tmp_path):
-    """Without --archive the configuration's is used; none, or an address that is no archive, is said."""
+def test_the_configured_archive_is_used_and_a_wrong_one_is_reported(archive, command, tmp_path):
+    """The configuration applies without --archive. A missing or invalid archive is an error."""
     shutil.copytree(archive, tmp_path / ".fivenines" / "archive")
     assert command("archive", "list")[0] == 0
     (tmp_path / "off.yaml").write_text('cluster: {archive: {store: "off"}}\n')
@@ -117,8 +117,7 @@ def test_the_configured_archive_is_used_and_a_wrong_one_is_said(archive, command
     assert "is no archive" in command("archive", "list", "--archive", "http://x")[2]
 
 
-def test_times_and_portions():
-    """Times are UTC and explicit; portions are of the size that BatchWriteItem takes."""
+def test_times_are_utc_and_batches_fit_batch_write_item():
     assert parse_restore_time("latest") is None
     assert parse_restore_time("2026-11-24T12:00:00Z") == 1795521600.0
     with pytest.raises(ValueError, match="not a time"):

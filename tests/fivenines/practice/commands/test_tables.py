@@ -19,7 +19,7 @@ SIDES = {
 }
 SIDES["write"] = {**SIDES["write"], "30d": LONG}
 SEEN = {"read": None, "write": 18_000}
-TOLD = {
+RESPONSES = {
     "at": 1,
     "order": "burned",
     "tables": [{"table": "orders", "vantage": "customer", "sides": SIDES, "outage_seen_after_seconds": SEEN}],
@@ -27,7 +27,7 @@ TOLD = {
 
 
 @pytest.fixture
-def judgement() -> Iterator[str]:
+def engine_url() -> Iterator[str]:
     """Answers ``/v1/tables`` alone."""
 
     class Answer(BaseHTTPRequestHandler):
@@ -35,7 +35,7 @@ def judgement() -> Iterator[str]:
             is_known = self.path.startswith("/v1/tables?order=burned")
             self.send_response(200 if is_known else 404)
             self.end_headers()
-            self.wfile.write(json.dumps(TOLD if is_known else {"error": "no counters of a table x"}).encode())
+            self.wfile.write(json.dumps(RESPONSES if is_known else {"error": "no counters of a table x"}).encode())
 
         def log_message(self, *_: object) -> None:
             pass
@@ -47,21 +47,21 @@ def judgement() -> Iterator[str]:
     server.server_close()
 
 
-def test_the_most_burned_tables(judgement: str) -> None:
+def test_tables_are_listed_by_burned_budget(engine_url: str) -> None:
     """A line for each side; idle ones are unobserved, not fine."""
-    result = CliRunner().invoke(app, ["tables", "--cfa", judgement], env={"COLUMNS": "200"})
+    result = CliRunner().invoke(app, ["tables", "--cfa", engine_url], env={"COLUMNS": "200"})
     assert result.exit_code == 0, result.output
     assert "orders" in result.output
     assert "unobserved" in result.output
     assert "breach" in result.output
     assert "5 h" in result.output, "asked seldom: an outage lasts long before it is seen"
     assert "99.9999 %" in result.output, "one failure of three million is no 100 %"
-    as_json = CliRunner().invoke(app, ["tables", "--cfa", judgement, "--json"])
-    assert json.loads(as_json.output) == TOLD
+    as_json = CliRunner().invoke(app, ["tables", "--cfa", engine_url, "--json"])
+    assert json.loads(as_json.output) == RESPONSES
 
 
-def test_a_table_that_nobody_counts(judgement: str) -> None:
+def test_a_table_without_counts_is_an_error(engine_url: str) -> None:
     """Exit status 2, with the reason."""
-    result = CliRunner().invoke(app, ["tables", "x", "--cfa", judgement])
+    result = CliRunner().invoke(app, ["tables", "x", "--cfa", engine_url])
     assert result.exit_code == 2
     assert "no counters of a table x" in result.output

@@ -46,15 +46,15 @@ async def test_a_part_that_cannot_start_ends_the_start_with_its_own_error(
             await Stack(config, topology, supervisor, nothing, nothing).until_ready(lambda _line: None)
     finally:
         await supervisor.stop()
-    said = str(failure.value)
-    assert said.startswith(f"failed: {name}\n")
-    assert "File exists" in said
-    assert "another day" not in said
-    assert str(tmp_path / "logs" / f"{name}.log") in said
+    message = str(failure.value)
+    assert message.startswith(f"failed: {name}\n")
+    assert "File exists" in message
+    assert "another day" not in message
+    assert str(tmp_path / "logs" / f"{name}.log") in message
 
 
-def test_the_last_words_are_the_errors_not_their_frames() -> None:
-    """Of tracebacks, also of groups, the exceptions; of the log, its errors; when nothing went wrong, the last line."""
+def test_the_error_shows_exceptions_and_not_stack_frames() -> None:
+    """It takes the exceptions of tracebacks and groups, and the log's errors. Without any, it shows the last line."""
     everyday = "2026-12-18T23:45:10.214Z INFO cluster az1 is connected with az3"
     error = "2026-12-18T23:45:10.215Z ERROR cluster az1-node-1 has failed"
     trace = 'Traceback (most recent call last):\n  File "a.py", line 1, in <module>\n    run()\nOSError: disk full'

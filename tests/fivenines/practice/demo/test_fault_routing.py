@@ -49,7 +49,7 @@ def planned(**fault: object) -> FaultPlan:
         ),
     ],
 )
-def test_each_fault_goes_to_those_who_can_carry_it_out(fault: dict[str, object], expected: FaultPlan) -> None:
+def test_each_fault_goes_to_the_component_that_applies_it(fault: dict[str, object], expected: FaultPlan) -> None:
     """A zone's power is the supervisor's to cut, a certificate the routers', a name the DNS server's."""
     assert planned(**fault) == expected
 
@@ -63,8 +63,9 @@ def test_each_fault_goes_to_those_who_can_carry_it_out(fault: dict[str, object],
         ({"kind": "dns", "endpoint": "ftp", "answer": "empty"}, "there is no endpoint 'ftp'"),
     ],
 )
-def test_a_fault_without_a_place_or_a_part_is_refused_in_words(fault: dict[str, object], reason: str) -> None:
-    """What cannot be put in force says why."""
+def test_a_fault_without_a_target_or_a_component_is_rejected_with_the_reason(
+    fault: dict[str, object], reason: str
+) -> None:
     with pytest.raises(FaultRefused, match=reason):
         planned(**fault)
 

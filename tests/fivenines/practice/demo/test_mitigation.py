@@ -36,27 +36,27 @@ class Faults:
 
 
 def order(verb: str, key: str = "k", **scope: str) -> Order:
-    """An order as the judgement sends it, with more than is needed."""
+    """Return an action as the alarm engine sends it, with more fields than are needed."""
     return Order.model_validate({"verb": verb, "key": key, "scope": scope, "incident": {"id": "i-1"}, "hook": "h"})
 
 
-def mitigations(faults: Faults, told: list[list[str]], monkeypatch: pytest.MonkeyPatch) -> Mitigations:
+def mitigations(faults: Faults, sent: list[list[str]], monkeypatch: pytest.MonkeyPatch) -> Mitigations:
     """With a DNS that only listens."""
     made = Mitigations(TOPOLOGY, cast("FaultControl", faults), {})
 
     async def withdraw(routers: frozenset[str]) -> None:
-        told.append(sorted(routers))
+        sent.append(sorted(routers))
 
     monkeypatch.setattr(made, "_withdraw", withdraw)
     return made
 
 
-async def test_a_zone_is_out_until_it_is_taken_back_and_two_actions_do_not_undo_each_other(
+async def test_a_zone_stays_out_until_reverted_and_two_actions_do_not_undo_each_other(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The DNS is always told the whole set, so that a repetition changes nothing."""
-    told: list[list[str]] = []
-    acts = mitigations(Faults(), told, monkeypatch)
+    """The DNS server always gets the whole set, so a repetition changes nothing."""
+    sent: list[list[str]] = []
+    acts = mitigations(Faults(), sent, monkeypatch)
     for verb, key, scope in (
         ("do", "a", {"zone": "az1"}),
         ("do", "a", {"zone": "az1"}),
@@ -66,7 +66,7 @@ async def test_a_zone_is_out_until_it_is_taken_back_and_two_actions_do_not_undo_
     ):
         assert await acts.carry_out(order(verb, key, **scope))
     az1 = ["az1-router-1", "az1-router-2"]
-    assert told == [az1, az1, az1, ["az1-router-2"], []]
+    assert sent == [az1, az1, az1, ["az1-router-2"], []]
 
 
 async def test_a_version_is_rolled_back_wherever_it_runs(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -76,14 +76,14 @@ async def test_a_version_is_rolled_back_wherever_it_runs(monkeypatch: pytest.Mon
     assert faults.deployed == {"f2": "good"}
 
 
-async def test_what_cannot_be_done_here_is_refused_in_words(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_unsupported_action_is_rejected_with_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     """An endpoint has no remedy in the bundled store."""
     with pytest.raises(MitigationRefused, match="nothing can be done here"):
         await mitigations(Faults(), [], monkeypatch).carry_out(order("do", endpoint="fips"))
 
 
 def test_a_withdrawn_router_is_in_no_answer_and_an_answer_is_never_empty() -> None:
-    """Clients are told of the others; when all are withdrawn, of all."""
+    """Clients get the other routers, or all of them if all are withdrawn."""
     names = directory(TOPOLOGY, "fivenines.test")
     query = dns.message.make_query(TOPOLOGY.endpoint_hosts["standard"], "A")
 

@@ -6,7 +6,7 @@ SOUND = {"clean": True, "complete": True, "replicas": ["a", "b", "c"], "mismatch
 
 
 def test_a_scrub_is_clean_only_when_everything_was_compared_and_is_the_same():
-    """Differences are told by group; a replica that was not compared is told too; no scrub at all is not clean."""
+    """Differences are reported by group, and so is a replica that was not compared. A missing scrub is not clean."""
     assert scrub_verdict({"t/0": SOUND, "t/1": SOUND}) == "clean"
     assert scrub_verdict({}) == "nothing was scrubbed"
     wrong = {**SOUND, "clean": False, "mismatches": 3, "repaired": 2, "undecided": 1}

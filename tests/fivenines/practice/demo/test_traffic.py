@@ -32,8 +32,8 @@ CALLS = 40
 
 
 @pytest.mark.parametrize("index", [0, 1], ids=["an SDK with monitoring on", "the hook"])
-async def test_an_application_is_heard_exactly(tmp_path: Path, index: int) -> None:
-    """Attempts are what the endpoint did, calls what the application counted, whichever way it is heard."""
+async def test_an_applications_attempts_and_calls_are_counted_exactly(tmp_path: Path, index: int) -> None:
+    """This holds for both ways of reporting."""
     csm_port = free_port()
     config = CollectorConfig(port=free_port(), data_dir=tmp_path, customers=CustomersConfig(csm_port=csm_port))
     async with running(config) as client, aiohttp.ClientSession() as session:
@@ -57,8 +57,8 @@ async def test_an_application_is_heard_exactly(tmp_path: Path, index: int) -> No
     assert sum(calls.values()) == CALLS
 
 
-def test_the_first_is_an_sdk_and_the_second_has_the_hook() -> None:
-    """Two sample applications, two ways to be heard; without an address neither is."""
+def test_the_first_application_uses_sdk_monitoring_and_the_second_the_hook() -> None:
+    """Without an address, neither reports."""
     settings = TrafficConfig(csm_port=31000)
     sink = traffic.event_sink("orders", 0, settings)
     assert isinstance(sink, SdkMonitor)

@@ -14,14 +14,14 @@ expect: {incident: any, durable: true, whole: true, whole_within: 90s}
 
 
 def found(**changes: object) -> Durability:
-    """What a drill has found, all well but for ``changes``."""
-    well: dict[str, object] = {
+    """Return a drill's findings, which are all good except for ``changes``."""
+    good: dict[str, object] = {
         "power_offs": 5,
         "operations": 900,
         "writes_acknowledged": 400,
         "writes_indeterminate": 9,
     }
-    return Durability(**well | {"writes_refused": 0, "keys_read_back": 50} | changes)  # type: ignore[arg-type]
+    return Durability(**good | {"writes_refused": 0, "keys_read_back": 50} | changes)  # type: ignore[arg-type]
 
 
 def paged() -> DrillObservations:
@@ -32,6 +32,6 @@ def paged() -> DrillObservations:
     return DrillObservations(in_force_at=100.0, ended_at=200.0, incidents=(incident | times,), pages=(page,))
 
 
-def shaken() -> Scenario:
+def power_off_scenario() -> Scenario:
     """The scenario above."""
     return parse(TEXT, "mine.yaml")

@@ -63,7 +63,7 @@ LOST = {
 
 @pytest.mark.parametrize("name", LOST)
 def test_a_lost_write_is_one_that_no_later_write_explains_away(name: str) -> None:
-    """The last strong read of a key convicts exactly when no order ends with it."""
+    """The last strong read of a key proves a loss exactly when no valid order ends with it."""
     operations, expected = LOST[name]
     lost = find_lost_writes(operations, epoch=1000.0)
     assert [each.value or "(deleted)" for each in lost] == ([expected] if expected else [])
@@ -102,39 +102,39 @@ def test_the_longest_gap_counts_from_the_beginning_to_the_end() -> None:
 
 
 def view(node: str, leads: str = "az1-node-1", **changes: object) -> dict[str, Any]:
-    """A replica of group t/0 as its zone tells it."""
-    told = {
+    """Return a replica of group t/0 as its zone reports it."""
+    reported = {
         "group": "t/0",
         "role": "leader" if node == leads else "follower",
         "leader": leads,
         "serving": node == leads,
     }
-    return told | {"committed": 100, "applied": 100, "last": 100, "lag": 0} | changes
+    return reported | {"committed": 100, "applied": 100, "last": 100, "lag": 0} | changes
 
 
 def states(*views: tuple[str, dict[str, Any]]) -> list[dict[str, Any]]:
-    """What three zones with one node each say."""
-    said: dict[str, list[dict[str, Any]]] = {f"az{n}-node-1": [] for n in (1, 2, 3)}
-    for node, told in views:
-        said[node].append(told)
-    return [{"nodes": {node: {"up": True, "groups": groups}}} for node, groups in said.items()]
+    """Return the reports of three zones with one node each."""
+    reports: dict[str, list[dict[str, Any]]] = {f"az{n}-node-1": [] for n in (1, 2, 3)}
+    for node, reported in views:
+        reports[node].append(reported)
+    return [{"nodes": {node: {"up": True, "groups": groups}}} for node, groups in reports.items()]
 
 
 NODES = ["az1-node-1", "az2-node-1", "az3-node-1"]
-WELL = [(f"az{n}-node-1", view(f"az{n}-node-1")) for n in (1, 2, 3)]
+HEALTHY = [(f"az{n}-node-1", view(f"az{n}-node-1")) for n in (1, 2, 3)]
 
 
 def changed(number: int, **changes: object) -> list[dict[str, Any]]:
     """Well, but for one replica."""
-    node, told = WELL[number]
-    return states(*[*WELL[:number], (node, told | changes), *WELL[number + 1 :]])
+    node, reported = HEALTHY[number]
+    return states(*[*HEALTHY[:number], (node, reported | changes), *HEALTHY[number + 1 :]])
 
 
 @pytest.mark.parametrize(
-    ("said", "why"),
+    ("reports", "why"),
     [
-        (states(*WELL), {}),
-        (states(*WELL[:2]), {"t/0": "2 storage replicas of 3, members are az1-node-1, az2-node-1"}),
+        (states(*HEALTHY), {}),
+        (states(*HEALTHY[:2]), {"t/0": "2 storage replicas of 3, members are az1-node-1, az2-node-1"}),
         (changed(2, kept="log"), {"t/0": "2 storage replicas of 3, members are az1-node-1, az2-node-1"}),
         (changed(0, members=[*NODES, "az1-node-2"]), {"t/0": f"3 storage replicas of 3, members are {', '.join(sorted([*NODES, 'az1-node-2']))}"}),
         (changed(0, members=NODES), {}),
@@ -147,16 +147,15 @@ def changed(number: int, **changes: object) -> list[dict[str, Any]]:
         (changed(2, applied=99), {}),
     ],
 )  # fmt: skip
-def test_a_group_is_whole_with_three_storage_replicas_that_are_up_to_date_and_one_leader(
-    said: Any, why: dict[str, str]
+def test_a_group_is_complete_with_three_current_storage_replicas_and_one_leader(
+    reports: Any, why: dict[str, str]
 ) -> None:
     """What is missing is named by group."""
-    assert find_incomplete_groups(said, zones=3) == why
+    assert find_incomplete_groups(reports, zones=3) == why
 
 
-def test_a_zone_that_does_not_answer_and_a_node_that_is_down_are_not_whole() -> None:
-    """Silence is not wholeness."""
-    assert "every group" in find_incomplete_groups([*states(*WELL)[:2], None], zones=3)
-    down = states(*WELL)
+def test_a_silent_zone_and_a_stopped_node_are_not_complete() -> None:
+    assert "every group" in find_incomplete_groups([*states(*HEALTHY)[:2], None], zones=3)
+    down = states(*HEALTHY)
     down[1]["nodes"]["az2-node-1"]["up"] = False
     assert find_incomplete_groups(down, zones=3) == {"groups on az2-node-1": "the storage node is down"}

@@ -89,8 +89,8 @@ def test_the_search_agrees_with_trying_every_order() -> None:
     assert 100 < fine < 1100
 
 
-def lived(chance: random.Random, count: int) -> list[Operation]:
-    """A key's life in a store that is right: operations overlap, and every tenth is of unknown outcome."""
+def correct_history(chance: random.Random, count: int) -> list[Operation]:
+    """Return a key's history in a correct store. Operations overlap, and every tenth has an unknown outcome."""
     history, state = History(), None
     for number in range(count):
         at = float(number)
@@ -114,11 +114,11 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
 
 
 @pytest.mark.slow
-def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
+def test_a_long_history_is_checked_quickly_whether_it_is_right_or_wrong() -> None:
     """1,000 operations with a hundred of unknown outcome take moments, also when a write is lost after them all."""
     started = time.thread_time()
     for seed in range(5):
-        history = lived(random.Random(seed), 1000)
+        history = correct_history(random.Random(seed), 1000)
         assert check_linearizable(history, (SORT_KEY,)) is None
         stale = Operation(
             1000,

@@ -8,7 +8,7 @@ from fivenines.practice.drills.power_off import RandomPowerOffs, Storm, plan_sto
 from fivenines.practice.drills.scenario import ScenarioError, parse, unsupported_faults
 from fivenines.practice.drills.start import load_builtin
 from fivenines.practice.drills.verdict import evaluate_drill
-from tests.fivenines.practice.drills.power_off_samples import TEXT, found, paged, shaken
+from tests.fivenines.practice.drills.power_off_samples import TEXT, found, paged, power_off_scenario
 
 ZONES = {zone: tuple(f"{zone}-node-{n}" for n in (1, 2, 3)) for zone in ("az1", "az2", "az3")}
 
@@ -41,8 +41,7 @@ def test_never_more_than_one_zone_is_without_power(seed: int) -> None:
         assert all(each.after <= storm.power_offs[0].lasts for each in storm.power_offs)
 
 
-def test_ten_minutes_have_zones_nodes_several_nodes_and_pauses_too_short_for_comfort() -> None:
-    """Every plan of ten minutes tries hard: whole zones, single nodes, several at once, and zones soon after each other."""
+def test_a_plan_of_ten_minutes_has_zones_nodes_several_nodes_and_short_pauses() -> None:
     for seed in range(10):
         storms = plans(seed)
         kinds = {(storm.power_offs[0].target_kind, len(storm.power_offs) > 1) for storm in storms}
@@ -52,8 +51,8 @@ def test_ten_minutes_have_zones_nodes_several_nodes_and_pauses_too_short_for_com
         assert any(a[0] != b[0] and b[1] < 2.0 for a, b in itertools.pairwise(places))
 
 
-def test_the_shipped_scenario_says_all_of_this_as_data() -> None:
-    """power-off-random lasts ten minutes, breaks zones and nodes, and promises durability and wholeness, not silence."""
+def test_the_shipped_scenario_has_these_settings() -> None:
+    """power-off-random lasts ten minutes, cuts zones and nodes, and requires durability and recovery. It may page."""
     scenario = load_builtin("power-off-random")
     assert scenario.lasts == 600.0
     assert scenario.power_offs is not None
@@ -76,7 +75,7 @@ def test_the_shipped_scenario_says_all_of_this_as_data() -> None:
         ("}}]", "}}, {kind: crash, zone: az1}]", "no other faults"),
     ],
 )
-def test_a_wrong_scenario_says_what_would_be_right(old: str, new: str, reason: str) -> None:
+def test_an_invalid_scenario_is_rejected_with_the_remedy(old: str, new: str, reason: str) -> None:
     """Errors name the file, the place and the remedy."""
     assert old in TEXT
     with pytest.raises(ScenarioError) as caught:
@@ -85,9 +84,9 @@ def test_a_wrong_scenario_says_what_would_be_right(old: str, new: str, reason: s
     assert str(caught.value).startswith("mine.yaml")
 
 
-def test_pages_are_told_and_not_judged_where_any_incident_is_expected() -> None:
-    """A zone without power is an honest page: the verdict counts it and passes."""
-    verdict = evaluate_drill(shaken(), paged(), seed=7, durability=found())
+def test_pages_are_counted_and_not_assessed_where_any_incident_is_expected() -> None:
+    """A zone without power is a legitimate page."""
+    verdict = evaluate_drill(power_off_scenario(), paged(), seed=7, durability=found())
     assert verdict.passed, verdict.reason
     assert verdict.pages == 1
     assert verdict.to_json()["durability"]["writes_acknowledged"] == 400
@@ -107,7 +106,7 @@ def test_pages_are_told_and_not_judged_where_any_incident_is_expected() -> None:
     ],
 )  # fmt: skip
 def test_each_way_of_losing_data_fails_the_drill_and_is_named(changes: dict[str, object], reason: str) -> None:
-    """Whatever was promised and is not so is the verdict's reason."""
-    verdict = evaluate_drill(shaken(), paged(), seed=7, durability=found(**changes))
+    """The verdict's reason is the broken guarantee."""
+    verdict = evaluate_drill(power_off_scenario(), paged(), seed=7, durability=found(**changes))
     assert not verdict.passed
     assert reason in verdict.reason

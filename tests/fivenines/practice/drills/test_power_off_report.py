@@ -8,15 +8,15 @@ from fivenines.practice.drills.report import DrillRow, format_table, format_verd
 from fivenines.practice.drills.scenario import ScenarioError
 from fivenines.practice.drills.start import builtin_names, load_builtin
 from fivenines.practice.drills.verdict import could_not_run, evaluate_drill
-from tests.fivenines.practice.drills.power_off_samples import found, paged, shaken
+from tests.fivenines.practice.drills.power_off_samples import found, paged, power_off_scenario
 
 
-def test_a_power_off_drill_tells_what_it_has_counted() -> None:
+def test_a_power_off_drill_prints_its_counts() -> None:
     """The lines have every figure of the verdict, losses in the first one."""
     lost = LostWrite(key="k", value="b", acknowledged_at=3.0, read="a", read_at=9.0)
-    told = found(lost=[lost], longest_gap_seconds={"0": 4.5, "1": 2.0}, whole_after_seconds=12.5)
-    assert isinstance(told, Durability)
-    text = "\n".join(format_verdict(evaluate_drill(shaken(), paged(), seed=7, durability=told)))
+    findings = found(lost=[lost], longest_gap_seconds={"0": 4.5, "1": 2.0}, whole_after_seconds=12.5)
+    assert isinstance(findings, Durability)
+    text = "\n".join(format_verdict(evaluate_drill(power_off_scenario(), paged(), seed=7, durability=findings)))
     assert text.startswith("FAIL  shaken")
     assert "1 acknowledged write(s) lost: k = b, read a" in text
     assert "400 acknowledged, 9 indeterminate, 0 refused" in text
@@ -26,9 +26,9 @@ def test_a_power_off_drill_tells_what_it_has_counted() -> None:
 
 def test_a_series_ends_with_a_table() -> None:
     """One line a drill with its verdict and times, skipped ones with the reason, and the count."""
-    well = evaluate_drill(shaken(), paged(), seed=7, durability=found())
+    passed = evaluate_drill(power_off_scenario(), paged(), seed=7, durability=found())
     rows = [
-        DrillRow("shaken", well, well.reason, 61.0),
+        DrillRow("shaken", passed, passed.reason, 61.0),
         DrillRow("calm", could_not_run(load_builtin("calm"), 7, "the stack is not calm: open: az1 fails"), "the stack is not calm", 90.0),
         DrillRow("later", None, "version is not built yet", 0.0),
     ]  # fmt: skip
@@ -52,7 +52,7 @@ def test_of_all_drills_only_those_with_a_length_are_shortened() -> None:
 
 
 def test_only_and_skip_choose_among_all() -> None:
-    """What is not there to be chosen, and a choice of nothing, are refused by name."""
+    """Unknown drills and an empty selection are rejected by name."""
     every = _load_scenarios("all", None, None)
     assert [s.name for s in _filter_scenarios(every, ["calm", "leader-crash"], ["calm"])] == ["leader-crash"]
     for only, skip, words in ((["clam"], [], "there is no clam"), (["calm"], ["calm"], "nothing to run")):

@@ -13,7 +13,7 @@ from fivenines.practice.drills.scenario import parse
 DROP = {"kind": "drop", "from": "az1-router-1", "to": "az2-node-1", "probability": 0.5}
 
 
-def fates(faults: FaultSet, sender: str = "az1-router-1", receiver: str = "az2-node-1") -> list[bool]:
+def losses(faults: FaultSet, sender: str = "az1-router-1", receiver: str = "az2-node-1") -> list[bool]:
     """Which of fifty messages are lost."""
     return [faults.fate(sender, receiver).lost for _ in range(50)]
 
@@ -27,40 +27,40 @@ def installed(**more: object) -> FaultSet:
 
 def test_the_same_seed_draws_the_same_sequence_and_another_seed_another() -> None:
     """Two processes, or two runs, with the same seed lose the same messages of a path."""
-    assert fates(installed(seed=7)) == fates(installed(seed=7))
-    assert fates(installed(seed=7)) != fates(installed(seed=8))
-    assert 10 < sum(fates(installed(seed=0))) < 40
+    assert losses(installed(seed=7)) == losses(installed(seed=7))
+    assert losses(installed(seed=7)) != losses(installed(seed=8))
+    assert 10 < sum(losses(installed(seed=0))) < 40
 
 
 def test_other_paths_change_nothing() -> None:
     """What is drawn on one path does not depend on the traffic of another."""
     alone, busy = installed(seed=7), installed(seed=7)
-    expected = fates(alone)
-    fates(busy, "az2-node-1", "az1-router-1")
-    assert fates(busy) == expected
-    assert fates(alone, "az2-node-1", "az1-router-1") != expected
+    expected = losses(alone)
+    losses(busy, "az2-node-1", "az1-router-1")
+    assert losses(busy) == expected
+    assert losses(alone, "az2-node-1", "az1-router-1") != expected
 
 
 def test_a_fault_that_is_put_in_force_again_starts_again() -> None:
     """The second drill on the same stack draws what the first one drew."""
     faults = installed(seed=7)
-    first = fates(faults)
+    first = losses(faults)
     faults.remove("f1")
     faults.add("f2", Fault.model_validate(DROP | {"seed": 7}))
-    assert fates(faults) == first
+    assert losses(faults) == first
 
 
 def test_errors_draw_from_the_seed_as_well() -> None:
     """An `error` with a probability strikes the same requests of a router."""
 
-    def struck() -> list[int | None]:
+    def injected() -> list[int | None]:
         faults = FaultSet({})
         fault = {"kind": "error", "router": "az1-router-1", "probability": 0.5, "seed": 3}
         faults.add("f1", Fault.model_validate(fault))
         return [faults.error_for("az1-router-1", "standard", "read", "orders") for _ in range(50)]
 
-    assert struck() == struck()
-    assert {None, 500} == set(struck())
+    assert injected() == injected()
+    assert {None, 500} == set(injected())
 
 
 def test_a_canarys_drop_has_its_seed_too() -> None:

@@ -61,7 +61,7 @@ def scenario(text: str = ZONE) -> Scenario:
     return parse(text, "test.yaml")
 
 
-def test_an_incident_that_is_told_to_be_over_while_its_fault_is_in_force_fails_the_drill() -> None:
+def test_an_incident_that_closes_while_its_fault_is_in_force_fails_the_drill() -> None:
     """``clears_after`` is the time that the fault lasts; closing a second earlier is a finding."""
     lasting = scenario(ZONE.replace("clears_within", "clears_after: 30s\n  clears_within"))
     assert evaluate_drill(lasting, seen(incident(closed_at=131.0), pages=(page(),)), seed=0).passed
@@ -116,8 +116,7 @@ def test_when_nobody_should_be_woken_a_ticket_is_allowed_and_a_page_is_not() -> 
     assert not evaluate_drill(quiet, seen(incident(), pages=(page(),)), seed=0).passed
 
 
-def test_a_witness_that_should_have_been_recused_is_missed() -> None:
-    """An expected recusal that does not come fails the drill."""
+def test_a_host_that_should_have_become_untrusted_fails_the_drill() -> None:
     sick = scenario(
         "name: sick\nfaults: [{kind: canary_sick, canary: az1-canary-1}]\nexpect: {incident: none, recused: [az1-canary-1]}\n"
     )
@@ -127,10 +126,10 @@ def test_a_witness_that_should_have_been_recused_is_missed() -> None:
 
 def test_a_drill_may_allow_no_failed_probe_and_unknown_is_not_none() -> None:
     """As many as are allowed pass; one more fails; when nobody could count them, that is said."""
-    calm = scenario("name: x\nexpect: {failed_probes_at_most: 2}")
-    reasons = [evaluate_drill(calm, replace(seen(), failed_probes=failed), seed=0).reason for failed in (2, 3, None)]
+    quiet = scenario("name: x\nexpect: {failed_probes_at_most: 2}")
+    reasons = [evaluate_drill(quiet, replace(seen(), failed_probes=failed), seed=0).reason for failed in (2, 3, None)]
     assert reasons == ["as expected", "3 probes failed, at most 2 expected", "nobody could say how many probes failed"]
-    assert evaluate_drill(calm, replace(seen(), failed_probes=2), seed=0).to_json()["failed_probes"] == 2
+    assert evaluate_drill(quiet, replace(seen(), failed_probes=2), seed=0).to_json()["failed_probes"] == 2
     assert "failed_probes" not in evaluate_drill(scenario(), seen(incident(), pages=(page(),)), seed=0).to_json()
 
 
@@ -144,8 +143,8 @@ expect:
 """
 
 
-def test_two_faults_are_two_incidents_each_judged_by_its_own_scope_and_time() -> None:
-    """Both must be there; a page for each is allowed without a word; one missing, or a third page, fails."""
+def test_two_faults_are_two_incidents_each_checked_by_its_own_scope_and_time() -> None:
+    """Both must occur, and each may page once. A missing incident or a third page fails."""
     fips = incident(id="i-1", scope={"endpoint": "fips"})
     router = incident(id="i-2", scope={"zone": "az3"}, opened_at=112.0, paged_at=113.0)
     pages = (page(), page(incident="i-2", created_at=113.0))
@@ -167,8 +166,8 @@ def test_an_expected_ticket_allows_no_page() -> None:
     assert "1 pages, at most 0 expected" in evaluate_drill(ticket, seen(incident(), pages=(page(),)), seed=0).reason
 
 
-def test_what_must_not_fire_is_named_by_any_of_its_marks() -> None:
-    """An incident that is all that an entry says fails the drill; one that differs in a single mark does not."""
+def test_a_forbidden_incident_must_match_every_field_of_its_entry() -> None:
+    """One that differs in a single field does not fail the drill."""
     text = "name: x\nexpect: {incident: any, must_not_fire: [{severity: ticket, finding: gray_failure}], tickets_at_most: 1}"
     ticket = incident(severity="ticket", finding="gray_failure")
     assert "fired: ticket for zone az1" in evaluate_drill(scenario(text), seen(ticket), seed=0).reason
@@ -177,8 +176,8 @@ def test_what_must_not_fire_is_named_by_any_of_its_marks() -> None:
     assert "2 tickets (zone az1, zone az2), at most 1 expected" in evaluate_drill(scenario(text), two, seed=0).reason
 
 
-def test_a_judgement_that_sees_nothing_must_say_so_in_time() -> None:
-    """Blindness is expected like a page: never and too late both fail."""
+def test_an_engine_without_data_must_report_that_in_time() -> None:
+    """It is expected like a page, so never and too late both fail."""
     down = scenario("name: x\nfaults: [{kind: collector_down, for: 30s}]\nexpect: {blind_within: 20s}")
     assert evaluate_drill(down, replace(seen(), blind_at=116.0), seed=0).to_json()["blind_seconds"] == 16.0
     reasons = [evaluate_drill(down, replace(seen(), blind_at=at), seed=0).reason for at in (116.0, 130.0, None)]
@@ -203,7 +202,7 @@ def test_every_scenario_that_comes_with_fivenines_can_be_read(name: str) -> None
 
 
 def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
-    """The line is that of the key in the file; a mapping that is wrong inside is not also told to be a word."""
+    """The line is that of the key. A mapping with an inner error is not also reported as needing to be a word."""
     text = "name: x\nfaults:\n  - {kind: crash, zone: az1}\n  - {kind: crash,\n     for: 5x, zone: az1}\nexpect:\n  incident:\n    side: left\n"
     with pytest.raises(ScenarioError) as caught:
         parse(text, "mine.yaml")
@@ -230,7 +229,7 @@ def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
         ("a: [", "not YAML"),
     ],
 )
-def test_a_wrong_scenario_says_what_would_be_right(text: str, reason: str) -> None:
+def test_an_invalid_scenario_is_rejected_with_the_remedy(text: str, reason: str) -> None:
     """Errors name the file, the place and the remedy."""
     with pytest.raises(ScenarioError) as caught:
         parse(text, "mine.yaml")
@@ -238,8 +237,8 @@ def test_a_wrong_scenario_says_what_would_be_right(text: str, reason: str) -> No
     assert str(caught.value).startswith("mine.yaml")
 
 
-def test_what_was_done_by_itself_must_have_helped_in_time() -> None:
-    """A hook that was done and after which canaries saw no failure; a dry run helps nobody."""
+def test_an_automatic_mitigation_must_have_helped_in_time() -> None:
+    """The hook must have run, and canaries must see no failure after it. A dry run does not count."""
     shifted = scenario(
         "name: x\nfaults: [{kind: power_off, zone: az1}]\nexpect: {mitigated: {hook: shift-zone, within: 9s}}"
     )
@@ -249,10 +248,10 @@ def test_what_was_done_by_itself_must_have_helped_in_time() -> None:
         assert "never well again" in evaluate_drill(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
 
 
-def test_waiting_for_calm_tells_an_open_incident_every_ten_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its figures change with every look, which would fill the terminal."""
+def test_waiting_for_quiet_prints_an_open_incident_every_ten_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its figures change with every poll, which would fill the terminal."""
     looks, lines = itertools.count(), []
-    monkeypatch.setattr(watch, "_find_problem", lambda _judgement: (f"open: az1 fails {next(looks)} attempts", 0))
+    monkeypatch.setattr(watch, "_find_problem", lambda _engine: (f"open: az1 fails {next(looks)} attempts", 0))
     loop = NetworkedLoop()
     with patched_clocks(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not calm: open: az1 fails"):
         loop.run_until_complete(watch.wait_until_steady(None, None, lines.append))

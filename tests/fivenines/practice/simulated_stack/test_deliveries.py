@@ -34,28 +34,28 @@ class OnePage:
         return []
 
 
-class Place:
-    """Notes when it was told of the page; the one on call takes nothing."""
+class RecordingDestination:
+    """Records when it got the page. The on-call destination rejects everything."""
 
     refresh_seconds = None
 
-    def __init__(self, name: str, told: dict[str, int]) -> None:
-        self.name, self._told = name, told
+    def __init__(self, name: str, received_at: dict[str, int]) -> None:
+        self.name, self._received_at = name, received_at
 
     async def send(self, notice: Any, now: float) -> None:
         """See the port."""
         if self.name == "oncall":
             raise DeliveryFailed("HTTP 503")
         if notice.incident.id == "i-one":
-            self._told[self.name] = round(now - notice.incident.paged_at)
+            self._received_at[self.name] = round(now - notice.incident.paged_at)
 
     async def close(self) -> None:
         """See the port."""
 
 
-async def night(folder: Path) -> dict[str, int]:
-    """Whom an engine of its own told of the page, and after how many seconds."""
-    told: dict[str, int] = {}
+async def run_engine(folder: Path) -> dict[str, int]:
+    """Run an engine, and return which destinations got the page, and after how many seconds."""
+    received_at: dict[str, int] = {}
 
     async def collectors(*_: object) -> Any:
         return OnePage()
@@ -71,7 +71,7 @@ async def night(folder: Path) -> dict[str, int]:
         troubles=lambda *_: {},
         evaluator_class=ScriptedEvaluator,
         collectors=collectors,
-        destinations=lambda _: [Place(name, told) for name in ("log", "oncall", "chat", "boss")],
+        destinations=lambda _: [RecordingDestination(name, received_at) for name in ("log", "oncall", "chat", "boss")],
         clock=time.time,
         monotonic=time.monotonic,
     )
@@ -81,17 +81,17 @@ async def night(folder: Path) -> dict[str, int]:
             await asyncio.sleep(900)
             running.cancel()
             await asyncio.wait([running])
-    return told
+    return received_at
 
 
 @pytest.mark.slow
-def test_a_page_finds_its_second_route_and_its_escalation_in_virtual_time(tmp_path: Path) -> None:
-    """In each of two engines of one process: what is refused for a minute, and then not acknowledged, goes on to the next."""
+def test_a_page_takes_its_fallback_and_its_escalation_in_virtual_time(tmp_path: Path) -> None:
+    """Two engines run in one process. A page is rejected for a minute, and then not acknowledged."""
 
     async def nights() -> Any:
         loop = asyncio.get_running_loop()
         with patched_clocks(loop.time, lambda: EPOCH + loop.time() - STARTS_AT):
-            return await asyncio.gather(night(tmp_path / "one"), night(tmp_path / "other"))
+            return await asyncio.gather(run_engine(tmp_path / "one"), run_engine(tmp_path / "other"))
 
     with asyncio.Runner(loop_factory=NetworkedLoop) as runner:
         one, other = runner.run(nights())

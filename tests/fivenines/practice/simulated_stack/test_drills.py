@@ -1,4 +1,4 @@
-"""Drills in virtual time: the whole stack, broken as a scenario says and judged by the code that judges live drills."""
+"""Drills in virtual time: the whole stack runs a scenario, and gets its verdict from the same code as live drills."""
 
 from pathlib import Path
 
@@ -23,20 +23,20 @@ expect: {incident: any}
 """
 
 
-def lived(scenario: Scenario, seed: int = 1) -> SimulatedDrillResult:
-    """The drill, without a word."""
+def simulate(scenario: Scenario, seed: int = 1) -> SimulatedDrillResult:
+    """Run the drill without output."""
     return simulate_drill(scenario, Config(), seed=seed, progress=lambda _line: None)
 
 
 @pytest.mark.slow
-def test_a_scenario_is_judged_right_in_virtual_time() -> None:
-    """What must page does, with its scope, in less than two simulated minutes."""
-    found = lived(load_builtin(SAMPLE))
+def test_a_scenario_passes_in_virtual_time() -> None:
+    """It pages with the right scope in less than two simulated minutes."""
+    found = simulate(load_builtin(SAMPLE))
     assert found.verdict.passed, found.verdict.reason
     assert found.seconds < 120
 
 
-def test_services_of_the_users_are_not_asked_in_virtual_time(tmp_path: Path) -> None:
+def test_users_services_are_not_probed_in_virtual_time(tmp_path: Path) -> None:
     """They are not there, and would fail in every drill."""
     mine = "canary: {endpoints: [{name: mine, host: db.example}], checks: [{kind: tcp, name: mail, host: localhost, port: 25}]}"
     canary = prepare_config(configuration(mine, "mine.yaml"), tmp_path)[0].canary
@@ -58,7 +58,7 @@ def test_a_wrong_expectation_fails_and_names_the_command_that_replays_it(tmp_pat
 def test_one_seed_is_one_history_in_every_process() -> None:
     """Two processes, whose sets and hashes are ordered differently, live through the same events at the same instants."""
     short = DrillJob(parse(SHORT, "short"), 1)
-    one, other = (lived.digest for _, lived in run([short, short], Config(), processes=2))
+    one, other = (simulate.digest for _, simulate in run([short, short], Config(), processes=2))
     assert one == other
 
 
@@ -70,7 +70,7 @@ def test_one_seed_is_one_history_in_every_process() -> None:
         if name != SAMPLE
     ],
 )
-def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
-    """All others that come with fivenines."""
-    found = lived(load_builtin(name))
+def test_every_scenario_passes_in_virtual_time(name: str) -> None:
+    """These are the remaining bundled scenarios."""
+    found = simulate(load_builtin(name))
     assert found.verdict.passed, found.verdict.reason

@@ -8,7 +8,7 @@ import pytest
 from fivenines.practice.simulated_store.loop import STARTS_AT, DeadlockError, VirtualLoop, run_virtually
 
 
-def test_an_hour_costs_nothing():
+def test_an_hour_takes_no_real_time():
     """Sleeping, timeouts and task groups take virtual time only, exactly as long as they say."""
 
     async def story():
@@ -25,8 +25,8 @@ def test_an_hour_costs_nothing():
     assert time.monotonic() - began < 1.0
 
 
-def test_timers_come_in_order():
-    """What is due first happens first, and of what is due together that which was asked for first."""
+def test_timers_fire_in_order():
+    """Timers with the same due time fire in the order of their creation."""
 
     async def story():
         seen = []
@@ -39,8 +39,7 @@ def test_timers_come_in_order():
     assert run_virtually(story) == ["a", "b", "c"]
 
 
-def test_a_loop_that_nobody_can_wake_says_so():
-    """Waiting for what never comes is an error at once, not a hang."""
+def test_a_deadlock_is_an_error_instead_of_a_hang():
 
     async def story():
         await asyncio.Event().wait()
@@ -59,8 +58,7 @@ def test_threads_are_refused():
     run_virtually(story)
 
 
-def test_a_cancelled_timer_does_not_happen():
-    """What was taken back in time never comes, and costs no time."""
+def test_a_cancelled_timer_does_not_fire():
 
     async def story():
         loop = asyncio.get_running_loop()
@@ -75,11 +73,11 @@ def test_a_cancelled_timer_does_not_happen():
     assert run_virtually(story) == (["now"], STARTS_AT + 1.0)
 
 
-def test_a_failure_in_a_callback_is_told():
-    """A callback that raises is the exception handler's, as in any loop; the others go on."""
-    loop, told = VirtualLoop(), []
-    loop.set_exception_handler(lambda _, context: told.append(context["exception"]))
+def test_a_failure_in_a_callback_reaches_the_exception_handler():
+    """Other callbacks still run."""
+    loop, reported = VirtualLoop(), []
+    loop.set_exception_handler(lambda _, context: reported.append(context["exception"]))
     loop.call_soon(lambda: 1 / 0)
     loop.run_until_complete(asyncio.sleep(0.1))
     loop.close()
-    assert [type(error) for error in told] == [ZeroDivisionError]
+    assert [type(error) for error in reported] == [ZeroDivisionError]

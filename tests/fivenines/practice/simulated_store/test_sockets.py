@@ -35,7 +35,7 @@ async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 
 def test_streams_work_as_on_real_sockets() -> None:
-    """What is written arrives in order; who closes is heard; nobody listens afterwards."""
+    """Data arrives in order, a close reaches the peer, and nothing listens afterwards."""
 
     async def story(_loop: NetworkedLoop) -> None:
         server = await asyncio.start_server(echo, "10.0.0.1", 7)

@@ -23,18 +23,18 @@ QUESTION = ReadItem("t/0", ItemKey(b"a"), True)
 HERE, THERE = "az1-router-1", "az2-node-1"
 
 
-class Ears:
-    """A component that remembers what it was told, and answers after ``delay``."""
+class RecordingComponent:
+    """A component that records its messages, and responds after ``delay``."""
 
     def __init__(self, delay=0.0):
-        self.delay, self.heard = delay, []
+        self.delay, self.received = delay, []
 
     def told(self, sender, body):
         """Remember it."""
-        self.heard.append(body)
+        self.received.append(body)
 
     async def asked(self, sender, body, deadline):
-        """Say who asked."""
+        """Respond with the sender's name."""
         await asyncio.sleep(self.delay)
         return ItemIs(sender.encode())
 
@@ -89,7 +89,7 @@ def on_sockets(story, number):
         for zone, port in zip(topology.zones, ports, strict=True)
     )
     topology = dataclasses.replace(topology, zones=zones)
-    asyncio.run(_lived(story, lambda: lambda zone: Hub(topology, zone, carrier=Connections(topology, zone, b""))))
+    asyncio.run(_run_story(story, lambda: lambda zone: Hub(topology, zone, carrier=Connections(topology, zone, b""))))
 
 
 def simulated(story, number):
@@ -100,10 +100,10 @@ def simulated(story, number):
         network = SimulatedNetwork(("az1", "az2"), random.Random(number), Trace())
         return lambda zone: Hub(topology, zone, carrier=network.carrier(zone))
 
-    run_virtually(lambda: _lived(story, hubs))
+    run_virtually(lambda: _run_story(story, hubs))
 
 
-async def _lived(story, hubs):
+async def _run_story(story, hubs):
     pair = Pair(hubs())
     await pair.start()
     try:
@@ -115,18 +115,18 @@ async def _lived(story, hubs):
 # --- the contract -------------------------------------------------------------------------------------------------------
 
 
-async def asks_are_answered(pair):
-    """A component is asked and told by name."""
-    ears = Ears()
-    pair.there.attach(THERE, ears)
+async def requests_are_answered(pair):
+    """A component gets requests and messages by name."""
+    component = RecordingComponent()
+    pair.there.attach(THERE, component)
     assert await pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=1) == ItemIs(HERE.encode())
     pair.here.tell(HERE, THERE, RoutesChanged())
     await asyncio.sleep(0.1)
-    assert ears.heard == [RoutesChanged()]
+    assert component.received == [RoutesChanged()]
 
 
 async def absence_is_known_at_once(pair):
-    """Nobody waits for a component that is not there, and it was certainly not asked."""
+    """A request to a missing component fails at once, and is certainly not delivered."""
     for receiver in (THERE, "az1-node-1", "az9-node-1"):
         waited = stopwatch()
         with pytest.raises(Unreachable) as raised:
@@ -135,79 +135,78 @@ async def absence_is_known_at_once(pair):
         assert waited() < 0.5
 
 
-async def patience_ends(pair):
-    """An ask without an answer ends when the asker's patience does."""
-    pair.there.attach(THERE, Ears(delay=5))
+async def requests_time_out(pair):
+    """An unanswered request ends at its timeout."""
+    pair.there.attach(THERE, RecordingComponent(delay=5))
     with pytest.raises(NoAnswer):
         await pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=0.05)
 
 
-async def a_component_falls_while_asked(pair):
-    """Its askers learn at once that the outcome is unknown."""
-    pair.there.attach(THERE, Ears(delay=5))
-    asking = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
+async def a_component_crashes_during_a_request(pair):
+    """Callers learn at once that the outcome is unknown."""
+    pair.there.attach(THERE, RecordingComponent(delay=5))
+    request = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
     await asyncio.sleep(0.1)
     pair.there.detach(THERE)
     with pytest.raises(Unreachable) as raised:
-        await asking
+        await request
     assert raised.value.sent
 
 
-async def a_zone_falls_and_returns(pair):
-    """What was asked of it has an unknown outcome, what is asked now is certainly not, and it is reached again by itself."""
-    pair.there.attach(THERE, Ears(delay=5))
-    asking = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
+async def a_zone_crashes_and_returns(pair):
+    """Requests in flight have an unknown outcome, later ones certainly fail, and the zone reconnects by itself."""
+    pair.there.attach(THERE, RecordingComponent(delay=5))
+    request = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
     await asyncio.sleep(0.1)
     await pair.fall()
     with pytest.raises(Unreachable) as raised:
-        await asking
+        await request
     assert raised.value.sent
     with pytest.raises(Unreachable) as raised:
         await pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5)
     assert not raised.value.sent
     await pair.rise()
-    pair.there.attach(THERE, Ears())
+    pair.there.attach(THERE, RecordingComponent())
     await pair.connected()
     assert await pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=1) == ItemIs(HERE.encode())
 
 
 async def pauses_hold(pair):
     """What is sent to a paused component arrives when it goes on, in order."""
-    ears = Ears()
-    pair.there.attach(THERE, ears)
+    component = RecordingComponent()
+    pair.there.attach(THERE, component)
     pair.there.pause(THERE)
     pair.here.tell(HERE, THERE, RoutesChanged())
-    asking = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
+    request = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
     await asyncio.sleep(0.2)
-    assert ears.heard == []
-    assert not asking.done()
+    assert component.received == []
+    assert not request.done()
     pair.there.resume(THERE)
-    assert await asking == ItemIs(HERE.encode())
-    assert ears.heard == [RoutesChanged()]
+    assert await request == ItemIs(HERE.encode())
+    assert component.received == [RoutesChanged()]
 
 
-async def too_many_asks(pair):
-    """A component serves a bounded number of asks; the rest are refused at once."""
-    pair.there.attach(THERE, Ears(delay=0.3))
+async def too_many_requests(pair):
+    """A component serves a bounded number of requests, and refuses the rest at once."""
+    pair.there.attach(THERE, RecordingComponent(delay=0.3))
     asks = [pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=2) for _ in range(5)]
     refused = [answer for answer in await asyncio.gather(*asks) if isinstance(answer, Refused)]
     assert [answer.kind for answer in refused] == [ErrorKind.UNAVAILABLE] * 3
 
 
 CONTRACT = [
-    asks_are_answered,
+    requests_are_answered,
     absence_is_known_at_once,
-    patience_ends,
-    a_component_falls_while_asked,
-    a_zone_falls_and_returns,
+    requests_time_out,
+    a_component_crashes_during_a_request,
+    a_zone_crashes_and_returns,
     pauses_hold,
-    too_many_asks,
+    too_many_requests,
 ]
 
 
 @pytest.mark.parametrize("live", [on_sockets, simulated])
 @pytest.mark.parametrize("story", CONTRACT)
-def test_contract(story, live, monkeypatch):
-    """Each clause (see its docstring) holds on both networks."""
+def test_both_networks_keep_each_clause_of_the_contract(story, live, monkeypatch):
     monkeypatch.setattr("cluster.transport.hub.MAX_SERVING", 2)
     live(story, CONTRACT.index(story))
