@@ -158,7 +158,11 @@ async def _run_active(
     config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, pair: "PairMember | None" = None
 ) -> None:
     async with build(config, store, ports, pair) as alarm_engine, listening(alarm_engine.app, config.host, config.port):
-        logger.info("judging on %s from entry %d", listener_url(config.host, config.port), alarm_engine.engine.cursor)
+        logger.info(
+            "alarm engine listens on %s and evaluates from entry %d",
+            listener_url(config.host, config.port),
+            alarm_engine.engine.cursor,
+        )
         if ready is not None:
             ready.set()
         await alarm_engine.run()

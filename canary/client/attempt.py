@@ -106,7 +106,7 @@ class HttpClient:
             async with asyncio.timeout(seconds):
                 addresses = await self._dialer.resolve(endpoint, settings, Trace())
         except (AttemptFailed, OSError) as error:
-            logger.debug("%s keeps its addresses: %r", endpoint.name, error)
+            logger.debug("cannot refresh the addresses of %s, so the old ones stay in use: %r", endpoint.name, error)
             return
         self.pool.set_addresses(endpoint.name, addresses)
 

@@ -63,7 +63,7 @@ class Fault(BaseModel):
         needed, allowed = _REQUIRED_AND_OPTIONAL_FIELDS[self.kind]
         if present - needed - allowed or needed - present:
             raise ValueError(
-                f"a {self.kind} has exactly: {', '.join(sorted(needed))}; may have: {', '.join(allowed) or '-'}"
+                f"a {self.kind} fault needs: {', '.join(sorted(needed))}; optional: {', '.join(allowed) or '-'}"
             )
         return self
 

@@ -161,11 +161,11 @@ class Resolver(asyncio.DatagramProtocol):
             writer.write(len(query).to_bytes(2, "big") + query)
             wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
         except asyncio.IncompleteReadError as error:
-            raise AttemptFailed("dns_malformed", "TCP answer ended early") from error
+            raise AttemptFailed("dns_malformed", "the response over TCP ended early") from error
         finally:
             writer.close()
         if not dns_wire.is_response_to(wire, query):
-            raise AttemptFailed("dns_malformed", "TCP answer to another question")
+            raise AttemptFailed("dns_malformed", "the response over TCP is to another query")
         return wire
 
     def _address(self) -> tuple[str, int]:

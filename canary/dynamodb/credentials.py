@@ -108,5 +108,5 @@ class SdkCredentials:
         except Exception as error:  # botocore raises a plain RuntimeError for an expired key, and more for odd output
             raise NoCredentials(str(error)) from error
         if key is None:
-            raise NoCredentials("neither environment, profile, container nor instance has any")
+            raise NoCredentials("none in the environment, the profile, the container or the instance metadata")
         return AccessKey(key.access_key, key.secret_key, key.token)

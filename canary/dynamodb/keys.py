@@ -53,7 +53,7 @@ class KeyDiscovery:
         self._partition_changed = asyncio.Event()
         self._may_have_split = False
         self._partition_by_key: dict[str, str | None] = {}
-        self.problem = "not asked yet"
+        self.problem = "not probed yet"
         """The reason that no keys have been found yet."""
         self.keys: tuple[PartitionKey, ...] = ()
         self.planned = asyncio.Event()
@@ -132,7 +132,7 @@ class KeyDiscovery:
             self._turn, self.problem = self._turn + 1, problem
             if monotonic() - complained >= COMPLAIN_SECONDS:
                 complained = monotonic()
-                logger.warning("no keys of %s yet: %s", self._table.label, problem)
+                logger.warning("no keys found for %s yet: %s", self._table.label, problem)
                 if not self.keys:
                     self.keys = self._arbitrary_keys()
                     self.planned.set()

@@ -132,7 +132,7 @@ class TableMaker:
         keys = [(key["AttributeName"], types.get(key["AttributeName"])) for key in description.get("KeySchema", ())]
         if keys != [("pk", "S"), ("sk", "S")]:
             key_list = ", ".join(f"{name} ({kind})" for name, kind in keys)
-            raise TableFailed(f"there is such a table with other keys: {key_list}; canaries need a table of their own")
+            raise TableFailed(f"the table exists with other keys: {key_list}; canaries need a table of their own")
 
     async def _send(self, request: UnsignedRequest, tolerated: str) -> tuple[str, bytes]:
         """Send a request, and return ("", body), or (error type, body) for the one tolerated error."""
@@ -143,12 +143,12 @@ class TableMaker:
         )
         if trace.verdict is not None:
             raise TableFailed(
-                f"{endpoint.host} is not reached: {trace.verdict.reason} {trace.verdict.detail or ''}".strip()
+                f"cannot reach {endpoint.host}: {trace.verdict.reason} {trace.verdict.detail or ''}".strip()
             )
         verdict, (name, _) = classify_response(trace.status or 0, trace.headers, trace.body), error_type(trace.body)
         if verdict is SUCCESS or name == tolerated:
             return ("" if verdict is SUCCESS else name), trace.body
-        message = OWN_FAULTS.get(verdict.reason, "the store refuses")
+        message = OWN_FAULTS.get(verdict.reason, "the store rejected the request")
         if verdict.reason == "permission_missing" and request.target == "CreateTable":
-            message = "this key may not create tables; name the profile of one that may by --profile"
+            message = "this key may not create tables; use --profile to name a profile that may"
         raise TableFailed(f"{message} ({verdict.detail})")

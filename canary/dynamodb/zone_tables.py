@@ -63,7 +63,7 @@ class ZoneTables:
     def not_ready_reason(self) -> str | None:
         """Return why the partition keys of some tables are unknown, or None if all are known."""
         unknown = [f"{each.table.label}: {each.keys.problem}" for each in self._tables if not each.keys.found.is_set()]
-        return f"no keys planned: the target does not answer yet ({'; '.join(unknown)})" if unknown else None
+        return f"no keys planned: the target has not responded yet ({'; '.join(unknown)})" if unknown else None
 
     async def wait_until_ready(self) -> None:
         """Wait until every table's partition keys are known."""

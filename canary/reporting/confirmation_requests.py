@@ -52,7 +52,7 @@ class HttpConfirmationSource:
             try:
                 await self._listen(on_request)
             except (OSError, MalformedHttp, ValueError) as error:
-                logger.debug("no asks of %s: %r", self._url, error)
+                logger.debug("cannot fetch confirmation requests from %s: %r", self._url, error)
             await asyncio.sleep(RETRY_SECONDS)
 
     async def _listen(self, on_request: RequestHandler) -> None:

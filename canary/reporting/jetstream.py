@@ -82,7 +82,7 @@ class JetStreamTransport:
             logger.exception("%s: the server's max_payload is below %d bytes", self.name, len(body))
             return SendResult.REFUSED
         except (NoStreamResponseError, NoRespondersError, APIError) as error:
-            logger.warning("%s took nothing: %r (is there a collector that has made the stream?)", self.name, error)
+            logger.warning("%s did not accept the batch: %r (has a collector created the stream?)", self.name, error)
             return SendResult.NOT_TAKEN
         except (Error, OSError) as error:
             logger.debug("%s: %r", self.name, error)
@@ -137,7 +137,7 @@ class JetStreamConfirmationSource:
             try:
                 await self._listen(on_request)
             except (Error, OSError) as error:
-                logger.debug("no asks of %s: %r", self._config.servers, error)
+                logger.debug("cannot fetch confirmation requests from %s: %r", self._config.servers, error)
             await asyncio.sleep(RETRY_SECONDS)
 
     async def _listen(self, on_request: RequestHandler) -> None:

@@ -54,7 +54,10 @@ class ResultTransport:
         missed = missed_probes(config, host, host_count, since=self.reported_until - config.deadline_seconds, until=now)
         if missed:
             logger.info(
-                "%s was away since %.0f: %d probes", host.name, self.reported_until, sum(u.count for u in missed)
+                "%s has been off since %.0f and missed %d probes",
+                host.name,
+                self.reported_until,
+                sum(u.count for u in missed),
             )
             self.spool.add(BatchContent(unobserved=missed), None, now)
 

@@ -99,7 +99,7 @@ class AdminServer:
         fault = installation.fault
         if fault.canary is not None and fault.canary not in self._hosts:
             known_hosts = ", ".join(sorted(self._hosts))
-            return self._reject(422, "unknown_host", f"{fault.canary} does not live here; here live {known_hosts}")
+            return self._reject(422, "unknown_host", f"{fault.canary} does not run here; this canary has {known_hosts}")
         if len(self._faults) >= MAX_FAULTS:
             return self._reject(422, "too_many_faults", f"{MAX_FAULTS} faults are in force already")
         self._faults[installation.id] = fault

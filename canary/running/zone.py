@@ -66,7 +66,7 @@ class Zone:
         if self._tables and (reason := self._tables.not_ready_reason()):
             return reason
         silent = [host.host.name for host in self.hosts if not host.reporter.acknowledged.is_set()]
-        return f"no batch acknowledged yet of {', '.join(silent)}" if silent else None
+        return f"no batch has been acknowledged yet from {', '.join(silent)}" if silent else None
 
     async def wait_until_ready(self) -> None:
         """Wait until every table's partition keys are known and a batch of every host is acknowledged."""

@@ -107,12 +107,10 @@ class OperatorApi:
         now = self._engine.now()
         starts_at = now if body.starts_at is None else body.starts_at
         if (body.ends_at is None) == (body.for_seconds is None):
-            raise RequestRejected(422, "bad_value", "say when it ends: ends_at, or for_seconds")
+            raise RequestRejected(422, "bad_value", "give the end as ends_at or for_seconds")
         ends_at = body.ends_at if body.ends_at is not None else starts_at + (body.for_seconds or 0.0)
         if kind == "silence" and not body.scope:
-            raise RequestRejected(
-                422, "bad_value", "say what is muted: scope; everything in the region is scope region=NAME"
-            )
+            raise RequestRejected(422, "bad_value", "give a scope to mute; for the whole region, use region=NAME")
         try:
             zone = (
                 canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None

@@ -127,7 +127,7 @@ class CheckpointFolder:
     def _restore(self, name: str, block: RowBlock, saved: dict[str, Any], arrays: Iterator[NDArray[Any]]) -> None:
         rows = saved["rows"]
         if rows != block.rows:
-            raise ValueError(f"{rows} rows of {name} were kept, their names make {block.rows}")
+            raise ValueError(f"{rows} rows of {name} were saved, but their names give {block.rows}")
         block.restore_evidence(arrays)
         slots: list[Slots] = [
             {slot: [self._read_part(part) for part in parts] for slot, parts in segment_slots.items()}

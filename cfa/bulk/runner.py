@@ -80,13 +80,17 @@ class CounterPipeline:
         except (ValueError, KeyError, TypeError, StopIteration, FileNotFoundError, msgspec.MsgspecError) as error:
             aside = self._folder.with_name(f"{self._folder.name}.unusable-{time.time():.0f}")
             await asyncio.to_thread(self._checkpoints.set_aside, aside)
-            logger.error("the tables' windows begin anew, what was kept is in %s: %s", aside, error)  # noqa: TRY400
+            logger.error(  # noqa: TRY400
+                "the tables' checkpoint is unusable and was moved to %s, so their windows start empty: %s", aside, error
+            )
             counter_set, incidents, counter_triage = self._read_checkpoint()
         applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
         inputs = await store.run(store.table_inputs, applied, at)
         counter_triage.start_replay(await store.run(store.actions_after, applied), inputs, at)
         logger.info(
-            "judging %d tables from entry %d of the counters", len(counter_set.table_index.tables), counter_set.cursor
+            "evaluating %d tables from entry %d of the counter feed",
+            len(counter_set.table_index.tables),
+            counter_set.cursor,
         )
         self._open_before_restart = tuple(filter(is_from_bulk_counters, await store.run(store.open_incidents)))
         self.counter_set, self.incidents, self.counter_triage = counter_set, incidents, counter_triage
@@ -159,7 +163,7 @@ class CounterPipeline:
                 await self._skip_to(gap.oldest)
             except FeedUnavailable as error:
                 if not failures:
-                    logger.warning("no counters: %s", error)
+                    logger.warning("cannot read the counter feed: %s", error)
                 self.metrics.feed_error = str(error)
                 failures += 1
                 await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])
@@ -186,7 +190,7 @@ class CounterPipeline:
     async def _fetch_series(self) -> None:
         page = await self._source.series(self.counter_set.table_index.series)
         if page is None or not len(page.numbers):
-            raise FeedUnavailable("the feed tells of series that have no names")
+            raise FeedUnavailable("the feed has series without names")
         async with self.lock:
             await asyncio.to_thread(self.counter_set.add_series, page)
 
@@ -247,7 +251,7 @@ class CounterPipeline:
                 {**self.incidents.state(), "desk": self.counter_triage.state()},
             )
         except OSError as error:  # retried at the usual interval; until then a restart must replay more
-            logger.error("no checkpoint of the tables: %s", error)  # noqa: TRY400
+            logger.error("cannot write the tables' checkpoint: %s", error)  # noqa: TRY400
             self.metrics.checkpoint_failures += 1
         self._saved_at = time.monotonic()
         self.metrics.checkpoint_seconds = self._saved_at - began
@@ -263,11 +267,15 @@ class CounterPipeline:
         async with self.lock:
             if oldest <= self.counter_set.cursor:
                 logger.warning(
-                    "the collector has other counters: from entry %d back to %d", self.counter_set.cursor, oldest
+                    "the collector's counter feed was replaced: going back from entry %d to %d",
+                    self.counter_set.cursor,
+                    oldest,
                 )
                 self.counter_set.table_index.forget_series()
             elif self.counter_set.cursor:
-                logger.warning("counters of entries %d to %d are gone", self.counter_set.cursor + 1, oldest - 1)
+                logger.warning(
+                    "entries %d to %d of the counter feed have expired", self.counter_set.cursor + 1, oldest - 1
+                )
             self.metrics.gaps += 1
             self.counter_set.resume(oldest - 1, self.counter_set.received_at, self.counter_set.at)
         await asyncio.sleep(0.1)

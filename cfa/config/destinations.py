@@ -271,7 +271,7 @@ class Destination(Access):
             checked_url(self.url)
         if self.group_seconds and traits.reader != "people":
             batching = sorted(kind for kind, each in KINDS.items() if each.reader == "people")
-            raise ValueError(f"group_seconds is for {', '.join(batching)}: {self.kind} knows incidents one by one")
+            raise ValueError(f"group_seconds is for {', '.join(batching)}: {self.kind} takes one incident at a time")
         return self
 
     @property

@@ -47,6 +47,6 @@ class FireDrill(Frozen):
     def _check_open_seconds(self) -> "FireDrill":
         if self.open_seconds < self.objective_seconds:
             raise ValueError(
-                "open_seconds must be at least objective_seconds: a page that is late must be seen to be late"
+                "open_seconds must be at least objective_seconds: otherwise a drill would end before its page could be late"
             )
         return self

@@ -145,7 +145,7 @@ def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, 
     speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio))
     if limit is None and speed and "availability" not in _leaf_text(name, measures):
         raise slo.error(
-            f"'{speed[0]}' suggests an objective of speed", f"if not, annotate it with {MEASURES_KEY}: availability"
+            f"'{speed[0]}' suggests a latency objective", f"if not, annotate it with {MEASURES_KEY}: availability"
         )
     return target, limit
 
@@ -189,7 +189,10 @@ def _latency_limit(objective: Node, indicator: Node | None, ratio: Node | None) 
 def _to_milliseconds(node: Node, limit: str, metric: str) -> float:
     """Convert a limit to milliseconds, taking its unit from the metric's name."""
     if _STATISTIC.search(metric):
-        raise node.error("a limit for a statistic", "count answers: a ratioMetric with a bucket le, or each one's time")
+        raise node.error(
+            "a limit for a statistic",
+            "count responses: use a ratioMetric with a bucket le, or each response's duration",
+        )
     units = {_UNITS[name] for name in _UNIT.findall(metric)}
     if len(units) != 1:
         raise node.error(

@@ -79,7 +79,7 @@ class MergedFeed:
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """Return the next merged entries; raise :class:`FeedUnavailable` if no collector responds."""
         if after != self._merger.index:
-            raise FeedUnavailable(f"entry {after} was asked for, the merged feed is at {self._merger.index}")
+            raise FeedUnavailable(f"entry {after} was requested, but the merged feed is at {self._merger.index}")
         if not self._tasks:
             self._tasks = [asyncio.create_task(self._poll_feed(name, feed)) for name, feed in self._feeds.items()]
         deadline = self._monotonic() + wait_seconds
@@ -110,14 +110,19 @@ class MergedFeed:
             try:
                 entries = await feed.read(self._merger.read_cursor(name), limit=READ_ENTRIES, wait_seconds=POLL_SECONDS)
             except FeedGap as gap:
-                logger.warning("%s goes on at entry %d, not after %d", name, gap.oldest, self._merger.read_cursor(name))
+                logger.warning(
+                    "the feed of %s continues at entry %d, not after %d",
+                    name,
+                    gap.oldest,
+                    self._merger.read_cursor(name),
+                )
                 if gap.oldest > self._merger.read_cursor(name):
                     self.on_missed_entries()
                 self._merger.skip_to(name, gap.oldest)
                 await asyncio.sleep(0.1)
             except FeedUnavailable as error:
                 if not failures:
-                    logger.warning("%s does not feed us: %s", name, error)
+                    logger.warning("cannot read the feed of %s: %s", name, error)
                 failures += 1
                 self._update_state(name, str(error))
                 self._last_error = f"{without_secrets(name)}: {error}"
@@ -126,7 +131,7 @@ class MergedFeed:
                 await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])
             else:
                 if failures:
-                    logger.info("%s feeds us again", name)
+                    logger.info("the feed of %s is readable again", name)
                 failures = 0
                 self._update_state(name, None)
                 self._merger.add_entries(name, entries, self._monotonic())

@@ -103,14 +103,16 @@ class FireDrillRunner(Collector):
         """Serve ``POST /v1/fire-drills``: start a drill now, unless a real page or another drill is open."""
         by = (await json_body(request, StartDrillBody)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
-            raise RequestRejected(422, "bad_value", "say who does it: by, at most 100 characters")
+            raise RequestRejected(422, "bad_value", "give your name as by, in at most 100 characters")
         now, real_pages = self._clock(), await self._real_pages()
         if real_pages:
-            raise RequestRejected(409, "real_page", f"{real_pages[0].id} is open; a drill must not stand beside it")
+            raise RequestRejected(
+                409, "real_page", f"{real_pages[0].id} is open; a drill cannot start during a real page"
+            )
         latest = await self._store.run(self._store.fire_drills)
         last = latest[0][0] if latest else None
         if last is not None and last.state == "open":
-            raise RequestRejected(409, "exists", f"{last.id} is on; it ends by itself, or acknowledge it")
+            raise RequestRejected(409, "exists", f"{last.id} is running; acknowledge it, or wait until it ends")
         events = start_drill(next_scope(self._config, self._region, last), by, now)
         await self._committer.commit(events)
         return json_response(events[-1].incident.to_json(), 201)

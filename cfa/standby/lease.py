@@ -124,7 +124,7 @@ class Lease:
                 f"{url.rstrip('/')}/v1/lease", json=body, headers=headers, timeout=timeout
             ) as response:
                 if response.status != 200:
-                    logger.warning("%s does not lend: HTTP %d", url, response.status)
+                    logger.warning("%s did not grant the lease: HTTP %d", url, response.status)
                     return None
                 return msgspec.json.decode(await response.read(), type=_Grant)
         except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError):

@@ -173,7 +173,9 @@ class PairMember(Collector):
         try:
             after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
-            return web.json_response({"error": "after is the number of a change, wait a number of seconds"}, status=400)
+            return web.json_response(
+                {"error": "after must be the number of a change, and wait a number of seconds"}, status=400
+            )
         if self.active and "name" in request.query:
             self._note_namesake(is_taken=request.query["name"] == self._pair.name)
         deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), MAX_WAIT_SECONDS)

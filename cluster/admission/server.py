@@ -28,7 +28,7 @@ class AdmissionServer:
     async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
         """A grant for a router's report."""
         if not isinstance(body, WantTokens):
-            return Refused(ErrorKind.INTERNAL, "not a question for admission control")
+            return Refused(ErrorKind.INTERNAL, "not a request for admission control")
         if self._faults.newest(FaultKind.ADMISSION_DOWN):
             self._budgets.clear()
             return Refused(ErrorKind.UNAVAILABLE, "admission control is down")

@@ -19,12 +19,12 @@ class RouterMetrics:
         self.registry = registry
         self._requests = Counts(
             "store_requests",
-            "Requests answered, by what came of them",
+            "Requests answered, by outcome",
             ("table", "operation", "endpoint", "outcome"),
         )
         self._duration = Durations(
             "store_request_duration_seconds",
-            "From the whole request being there to its answer being ready",
+            "Time from receiving the whole request until its response is ready",
             ("table", "operation"),
             _BUCKETS,
         )

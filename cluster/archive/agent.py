@@ -196,14 +196,14 @@ class ArchiveAgent:
         if (problem is not None) is self._refused:
             return
         self._refused = problem is not None
-        logger.warning("%s: %s", self._node, problem or "the archive takes segments again")
+        logger.warning("%s: %s", self._node, problem or "the archive accepts segments again")
 
     async def step(self, source: Source, chain: Chain) -> None:
         """Decide, and do it; raises what the archive raises, and :class:`Damage`."""
         view = chain.view(leads=source.leads, first=source.first, committed=source.committed, between=source.between)
         decision = decide(view, self._limits, self._clock())
         if isinstance(decision, Locate | Seal | Verify) and self._stalled():
-            raise ArchiveUnavailable("a fault keeps the archive away")
+            raise ArchiveUnavailable("an injected fault blocks the archive")
         match decision:
             case Locate(first):
                 await self._locate(chain, first)

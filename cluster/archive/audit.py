@@ -160,7 +160,9 @@ class _Check:
     def _compare(self, sound: Snapshot, key: str) -> None:
         reference = self._reference
         if reference is not None and reference.lsn == sound.lsn and reference.ordered() != sound.rows:
-            self._audit.findings.append(Mismatch("the segments before it make other rows", key=key, lsn=sound.lsn))
+            self._audit.findings.append(
+                Mismatch("it differs from the rows that the earlier segments give", key=key, lsn=sound.lsn)
+            )
         if reference is None or reference.lsn < sound.lsn:
             self._begin_with(sound)
 

@@ -105,7 +105,7 @@ SHED_RATIO = 0.95
 KEEP_ENTRIES = 1000
 """Entries kept per group though they are archived and applied, so that a follower which was away for a moment needs no snapshot."""
 _KEEP_LESS_RATIO, _KEEP_NONE_RATIO = 0.25, 0.5
-SPENT_REASON = "the write-ahead log's budget is spent, because the archive does not take the log"
+SPENT_REASON = "the write-ahead log's budget is spent, because the log cannot be archived"
 
 
 def sheds(spent: float) -> bool:

@@ -40,7 +40,7 @@ def unseal(data: bytes) -> tuple[bytes, list[bytes]]:
     """Header and records of a sealed object; raises :class:`Truncated` or :class:`ChecksumWrong`, saying where."""
     if not data.startswith(MAGIC):
         if MAGIC.startswith(data):
-            raise Truncated(f"{len(data)} bytes are not even a beginning")
+            raise Truncated(f"{len(data)} bytes are too few for a header")
         raise ChecksumWrong("not an object of the archive")
     found, end = _walk(data)
     digest = data[end : end + _DIGEST_BYTES]

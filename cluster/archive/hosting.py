@@ -164,7 +164,7 @@ class NodeArchive:
         Raises :class:`~cluster.archive.damage.Damage` and :class:`ArchiveUnavailable`.
         """
         if self._stalled():
-            raise ArchiveUnavailable("a fault keeps the archive away")
+            raise ArchiveUnavailable("an injected fault blocks the archive")
         until = Until(lsn=lsn)
         found = await rebuild(self._store, group, self._worker, until)
         if found.lsn < lsn:

@@ -59,7 +59,7 @@ async def read_table(
     tables = await read_tables(store, worker, at)
     if name not in tables:
         known = ", ".join(sorted(tables)) or "no table"
-        raise NotArchived(f"the archive knows no table '{name}' at that time; it knows: {known}")
+        raise NotArchived(f"the archive has no table '{name}' at that time; it has: {known}")
     table = msgspec.structs.replace(tables[name], partitions=lineage.leaves(tables[name]), unrouted=())
     references = []
     for partition in table.partitions:

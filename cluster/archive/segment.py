@@ -168,14 +168,14 @@ def _decode(data: bytes, group: str) -> Segment:
         header = _header.decode(raw)
         entries = tuple(map(_entry.decode, records))
     except msgspec.MsgspecError as error:
-        raise ChecksumWrong(f"sound bytes that are no segment: {error}") from error
+        raise ChecksumWrong(f"the checksums match, but it is not a segment: {error}") from error
     if header.format != FORMAT or header.kind != "wal":
         raise ChecksumWrong(f"a {header.kind} of format {header.format}, not a segment of format {FORMAT}")
     if header.place.group != group:
         raise ForeignGroup(f"it belongs to {header.place.group}", lsn=header.first)
     check(header.place, entries)
     if (entries[0].lsn, entries[-1].lsn) != (header.first, header.last):
-        raise Gap(f"its header promises LSN {header.first} to {header.last}", lsn=entries[-1].lsn)
+        raise Gap(f"its header declares LSN {header.first} to {header.last}", lsn=entries[-1].lsn)
     return Segment(place=header.place, entries=entries)
 
 

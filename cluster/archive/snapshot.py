@@ -56,7 +56,7 @@ def _decode(data: bytes, group: str) -> Snapshot:
         header = _header.decode(raw)
         rows = tuple(map(_row.decode, records))
     except msgspec.MsgspecError as error:
-        raise ChecksumWrong(f"sound bytes that are no snapshot: {error}") from error
+        raise ChecksumWrong(f"the checksums match, but it is not a snapshot: {error}") from error
     if header.format != FORMAT or header.kind != "snapshot":
         raise ChecksumWrong(f"a {header.kind} of format {header.format}, not a snapshot of format {FORMAT}")
     if header.place.group != group:

@@ -23,13 +23,15 @@ class TableConfig(Frozen):
     partitions: int = Field(3, ge=1, le=64)
     sort_key: bool = True
     global_mode: Literal["eventual", "strong"] | None = Field(
-        None, alias="global", description="replicate it between cluster.regions; eventual: the last writer wins"
+        None,
+        alias="global",
+        description="Replicate the table between cluster.regions. With eventual, the last writer wins.",
     )
     write_units_per_partition: float = Field(
-        1000.0, gt=0, description="a partition's ceiling of write units per second (DynamoDB: 1,000)"
+        1000.0, gt=0, description="A partition's limit of write units per second. DynamoDB's is 1,000."
     )
     read_units_per_partition: float = Field(
-        3000.0, gt=0, description="a partition's ceiling of read units per second (DynamoDB: 3,000)"
+        3000.0, gt=0, description="A partition's limit of read units per second. DynamoDB's is 3,000."
     )
 
 
@@ -44,37 +46,53 @@ class TimingConfig(Frozen):
     """Replication timing; all of it on monotonic clocks."""
 
     heartbeat_seconds: float = Field(0.5, gt=0)
-    missed_heartbeats: int = Field(3, ge=1, description="silence that makes a follower ask its peers")
-    lease_seconds: float = Field(3.0, gt=0, description="granted from the send time of the renewal")
-    drift_bound_seconds: float = Field(
-        0.1, ge=0, description="the leader stops this much early, a successor waits this much longer"
+    missed_heartbeats: int = Field(
+        3, ge=1, description="The number of missed heartbeats after which a follower asks its peers about the leader."
     )
-    request_timeout_seconds: float = Field(1.5, gt=0, description="a router's patience with the storage nodes, in all")
+    lease_seconds: float = Field(
+        3.0, gt=0, description="The length of a leader's lease, counted from when its renewal was sent."
+    )
+    drift_bound_seconds: float = Field(
+        0.1,
+        ge=0,
+        description="The safety margin of a lease: the leader stops this much early, and a successor waits this much longer.",
+    )
+    request_timeout_seconds: float = Field(
+        1.5, gt=0, description="The total time that a router waits for the storage nodes."
+    )
 
 
 class ArchiveConfig(Frozen):
     """Where committed log entries are kept for ever, how soon they get there, and what a node does meanwhile."""
 
     store: Literal["directory", "s3", "off"] = Field(
-        "directory", description="off: nothing is archived, no point-in-time restore"
+        "directory", description="Where the log is archived. With off, there is no point-in-time restore."
     )
-    directory: Folder | None = Field(None, description="directory: the folder; none: 'archive' beside data_dir")
-    bucket: str | None = Field(None, description="s3")
-    prefix: str = Field("", description="s3: names begin with it")
-    endpoint_url: Url | None = Field(None, description="s3: another store than Amazon's that speaks its protocol")
-    region: Public | None = Field(None, description="s3")
+    directory: Folder | None = Field(
+        None, description="For the store directory, the folder. Defaults to 'archive' beside data_dir."
+    )
+    bucket: str | None = Field(None, description="For the store s3, the bucket.")
+    prefix: str = Field("", description="For the store s3, the prefix of all object names.")
+    endpoint_url: Url | None = Field(
+        None, description="For the store s3, the URL of an S3-compatible store other than Amazon's."
+    )
+    region: Public | None = Field(None, description="For the store s3, the bucket's region.")
     credentials_file: SecretFile | None = Field(
-        None, description="s3: in the format of ~/.aws/credentials; none: the usual environment"
+        None, description="For the store s3, a file like ~/.aws/credentials. Defaults to the AWS SDKs' usual lookup."
     )
-    seal_seconds: float = Field(10.0, gt=0, description="an entry waits at most so long for others to be archived with")
-    seal_bytes: int = Field(4 * 1024 * 1024, ge=1024, description="a segment is sealed when it is so large")
-    seal_entries: int = Field(5000, ge=1, le=10_000, description="a segment is sealed when it has so many entries")
-    snapshot_segments: int = Field(100, ge=1, description="a snapshot of the rows after so many segments")
-    retention_days: float | None = Field(35.0, gt=0, description="how far back a restore is possible; none: for ever")
+    seal_seconds: float = Field(
+        10.0, gt=0, description="A segment is sealed when its oldest entry has waited this long."
+    )
+    seal_bytes: int = Field(4 * 1024 * 1024, ge=1024, description="A segment is sealed when it reaches this size.")
+    seal_entries: int = Field(5000, ge=1, le=10_000, description="A segment is sealed when it has this many entries.")
+    snapshot_segments: int = Field(100, ge=1, description="The number of segments between two snapshots of the rows.")
+    retention_days: float | None = Field(
+        35.0, gt=0, description="How far back a restore is possible. With null, there is no limit."
+    )
     wal_budget_bytes: int = Field(
         256 * 1024 * 1024,
         ge=1024 * 1024,
-        description="write-ahead log of a node while the archive does not take it; at 95 % writes are refused",
+        description="The space for a node's write-ahead log while it cannot be archived. At 95 %, writes are rejected.",
     )
 
 
@@ -84,29 +102,29 @@ class HealingConfig(Frozen):
     dead_after_seconds: float = Field(
         3.0,
         gt=0,
-        description="a member that is silent so long (a lease at least) is replaced by a log replica, within seconds",
+        description="A member that is silent for this long is replaced by a log replica. It must be at least one lease.",
     )
     rebuild_after_seconds: float = Field(
-        5.0, ge=0, description="a storage replica that is missing so long is built anew on another node (or its own)"
+        5.0, ge=0, description="A storage replica that is missing for this long is rebuilt, on another node or its own."
     )
     zone_after_seconds: float = Field(
         600.0,
         gt=0,
-        description="a zone without any node is waited for so long, before another zone gets its log replicas",
+        description="How long to wait for a zone without any live node before another zone gets its log replicas.",
     )
 
 
 class ScrubConfig(Frozen):
     """How often the replicas of a group, and its archive, are compared row by row, and a node's pages are looked at."""
 
-    every_seconds: float = Field(60.0, gt=0, description="each group is scrubbed so often")
+    every_seconds: float = Field(60.0, gt=0, description="The time between two scrubs of a group.")
     reference_every: int = Field(
         10,
         ge=1,
-        description="every so many scrubs of a group compare with the archive as well, which reads it from its last snapshot on",
+        description="One scrub in this many also compares with the archive, which it reads from the last snapshot on.",
     )
     pages_every_seconds: float = Field(
-        300.0, gt=0, description="every page of a node's item table is looked at so often"
+        300.0, gt=0, description="The time between two checks of each page of a node's item table."
     )
 
 
@@ -114,25 +132,35 @@ class SplitConfig(Frozen):
     """When a partition is split in two."""
 
     enabled: bool = Field(
-        default=True, description="false: no new split begins. The first split rules out a downgrade to format 3"
+        default=True, description="If false, no new split begins. The first split rules out a downgrade to format 3."
     )
-    hot_seconds: float = Field(20.0, gt=0, description="a partition that throttles for so long is split, if that helps")
-    partition_bytes: int = Field(32 * 1024 * 1024, ge=1024, description="a larger partition is split")
-    max_partitions: int = Field(64, ge=1, le=256, description="a table with so many partitions is not split further")
+    hot_seconds: float = Field(
+        20.0, gt=0, description="A partition that throttles for this long is split, if that helps."
+    )
+    partition_bytes: int = Field(
+        32 * 1024 * 1024, ge=1024, description="A partition that is larger than this is split."
+    )
+    max_partitions: int = Field(64, ge=1, le=256, description="A table with this many partitions is not split further.")
 
 
 class AdmissionConfig(Frozen):
     """The limits of tables and storage nodes."""
 
-    table_limits: bool = Field(True, description="false: only partitions and storage nodes throttle")
-    burst_seconds: float = Field(300.0, ge=5, description="a provisioned table saves unused units for so long")
+    table_limits: bool = Field(True, description="If false, only partitions and storage nodes throttle.")
+    burst_seconds: float = Field(300.0, ge=5, description="How long a provisioned table saves unused units.")
     peak_after_seconds: float = Field(
-        1800.0, ge=0, description="so long after a peak, an on-demand table may take twice as much"
+        1800.0, ge=0, description="The time after a peak until an on-demand table may take twice as much."
     )
     node_read_units: float = Field(
-        30_000.0, gt=0, description="a second; beyond it, partitions get only their allocation"
+        30_000.0,
+        gt=0,
+        description="A storage node's read units per second. Beyond them, partitions get only their allocation.",
     )
-    node_write_units: float = Field(10_000.0, gt=0, description="the same for writes")
+    node_write_units: float = Field(
+        10_000.0,
+        gt=0,
+        description="A storage node's write units per second. Beyond them, partitions get only their allocation.",
+    )
 
 
 class ClusterConfig(Frozen):
@@ -140,40 +168,44 @@ class ClusterConfig(Frozen):
 
     region: Public = "local"
     regions: tuple[Annotated[str, Field(pattern=r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")], ...] = Field(
-        (), max_length=5, description="the regions of global tables; `region` is one of them, by default the first"
+        (), max_length=5, description="The regions of global tables. `region` is one of them, by default the first."
     )
-    witness: str | None = Field(None, description="one of three regions that votes, but serves no global table")
+    witness: str | None = Field(None, description="One of three regions, which votes but serves no global table.")
     zones: Annotated[tuple[Public, ...], NeededBy.ALL] = ("az1", "az2", "az3")
     routers_per_zone: int = Field(2, ge=1, le=8)
     nodes_per_zone: int = Field(3, ge=1, le=8)
     loopback: Literal["auto", "many", "single"] = Field(
-        "auto", description="many: 127.0.<zone>.<n> as on Linux; single: 127.0.0.1 and ports, as on macOS; auto: look"
+        "auto",
+        description="With many, the addresses are 127.0.<zone>.<n>, as on Linux. With single, only ports of 127.0.0.1 are used, as on macOS. With auto, this is detected.",
     )
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
     account: str = "000000000001"
     domain: str = "fivenines.test"
-    http_port: int = Field(8000, description="plain HTTP of the first endpoint; the others take the ports after it")
-    https_port: int = Field(8443, description="HTTPS of every endpoint, told apart by SNI")
-    transport_port: int = Field(7000, description="zone to zone")
-    admin_port: int = Field(7001, description="each zone process: /ready, /state, /faults")
-    gateway_port: int = Field(7002, description="region to region")
-    metrics_port: int = Field(9100, description="/metrics of every storage node")
-    dns_port: int = Field(10053, description="UDP and TCP, on 127.0.0.1")
+    http_port: int = Field(8000, description="The HTTP port of the first endpoint. The others take the ports after it.")
+    https_port: int = Field(8443, description="The HTTPS port of all endpoints, which are distinguished by SNI.")
+    transport_port: int = Field(7000, description="The port for traffic between zones.")
+    admin_port: int = Field(7001, description="The port on which each zone process serves /ready, /state and /faults.")
+    gateway_port: int = Field(7002, description="The port for traffic between regions.")
+    metrics_port: int = Field(9100, description="The port on which each storage node serves /metrics.")
+    dns_port: int = Field(10053, description="The DNS server's port on 127.0.0.1, for UDP and TCP.")
     dns_admin_port: int = Field(10054)
     data_dir: Folder = Field(Path(".fivenines/cluster"))
     certificates_dir: Folder = Field(Path(".fivenines/certificates"))
     admin_token_file: TokenFile | None = None
-    transport_token_file: TokenFile | None = Field(None, description="shared secret of the zones' transport")
+    transport_token_file: TokenFile | None = Field(None, description="The file with the secret that the zones share.")
     tables: tuple[TableConfig, ...] = (
         TableConfig(name="canary", partitions=9),
         TableConfig(name="orders", partitions=3, write_units_per_partition=100, read_units_per_partition=300),
         TableConfig(name="sessions", partitions=3, write_units_per_partition=100, read_units_per_partition=300),
     )
-    default_partitions: int = Field(3, ge=1, le=64, description="partitions of a table made by CreateTable")
+    default_partitions: int = Field(
+        3, ge=1, le=64, description="The number of partitions of a table that CreateTable makes."
+    )
     credentials: tuple[Credential, ...] = ()
     signatures: Literal["verify", "parse", "off"] = "verify"
     metadata_cache: Literal["constant", "bimodal"] = Field(
-        "constant", description="constant: a hit in a router's cache also asks MemDS; bimodal: only a miss does"
+        "constant",
+        description="With constant, a hit in a router's cache also queries MemDS. With bimodal, only a miss does.",
     )
     admission: AdmissionConfig = AdmissionConfig()
     timing: TimingConfig = TimingConfig()
@@ -188,8 +220,8 @@ class ClusterConfig(Frozen):
         if self.healing.dead_after_seconds < self.timing.lease_seconds:
             raise ValueError(
                 f"healing.dead_after_seconds ({self.healing.dead_after_seconds:g}) is shorter than"
-                f" timing.lease_seconds ({self.timing.lease_seconds:g}): a leader that stood still so long would replace"
-                " members that are well; make it at least as long"
+                f" timing.lease_seconds ({self.timing.lease_seconds:g}): a leader that stalled for that long would replace"
+                " healthy members; make it at least as long"
             )
         return self
 

@@ -166,7 +166,7 @@ def _about_leader(s: Situation, gone: list[str]) -> Action | None:
         node for node in storage(s.health.members) if node in peers and node not in gone and peers[node].holds_items
     ]
     if s.refuses and able:
-        return Yield(able[0], "the leader's disk takes nothing")
+        return Yield(able[0], "the leader cannot write to its disk")
     if own is None or not own.slow or not able:
         return None
     return Yield(able[0], "the leader's node is slow")
@@ -245,7 +245,7 @@ def _moved(s: Situation) -> Action | None:
     able = (
         target is not None and target.alive and not target.slow and Member(move.source, target.zone) in s.health.members
     )
-    return Teach(Member(move.target, target.zone), "a node with less to carry") if target and able else None
+    return Teach(Member(move.target, target.zone), "another node has less load") if target and able else None
 
 
 def _one_less(s: Situation, gone: list[str]) -> Action | None:

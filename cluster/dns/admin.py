@@ -52,7 +52,7 @@ class DnsAdmin:
     async def add(self, fault_id: str, fault: Fault) -> None:
         """Break answers; raises :class:`NotHere`."""
         if fault.kind is not FaultKind.DNS:
-            raise NotHere(422, f"the DNS server knows no {fault.kind}, only dns")
+            raise NotHere(422, f"the DNS server cannot apply a {fault.kind} fault, only dns")
         if fault.endpoint not in {*self.endpoints, "any"}:
             known = ", ".join(sorted(self.endpoints))
             raise NotHere(422, f"there is no endpoint {fault.endpoint}; there is {known}, any")

@@ -45,7 +45,9 @@ class Responder:
         self._known_answer = lru_cache(_ANSWERS_KEPT)(self._answer)
         """Canaries ask the same few questions all the time, and making an answer takes a millisecond."""
         self._answered = Counter("store_dns_answers", "DNS queries answered", ("rcode",), registry=registry)
-        self._refused = Counter("store_dns_refused", "What was no DNS query", ("reason",), registry=registry)
+        self._refused = Counter(
+            "store_dns_refused", "Packets that were not DNS queries", ("reason",), registry=registry
+        )
 
     def refused(self, reason: str) -> None:
         """Count something that gets no answer."""

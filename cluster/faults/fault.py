@@ -60,7 +60,9 @@ class Fault(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
 
     kind: FaultKind
-    region: str | None = Field(None, description="where its place is; alone, in a power_off or crash: all zones")
+    region: str | None = Field(
+        None, description="the region of the target; alone, in a power_off or crash, all its zones"
+    )
     zone: str | None = None
     node: str | None = None
     router: str | None = None
@@ -87,7 +89,7 @@ class Fault(BaseModel):
     answer: Literal["empty", "servfail", "wrong"] | None = Field(None, description="dns")
     problem: Literal["expired", "unknown_ca"] | None = Field(None, description="tls")
     version: str | None = Field(
-        None, min_length=1, max_length=64, description="version: what the routers then say that they run"
+        None, min_length=1, max_length=64, description="version: the version that the routers then report"
     )
 
     @property

@@ -48,7 +48,7 @@ class HealingMetrics(Collector):
         self._states: dict[str, tuple[GroupState, float]] = {}
         self.log_healed = Histogram(
             "store_log_healed_seconds",
-            "from the last sign of a lost member until three members stored the log again",
+            "time from the last contact with a lost member until three members stored the log again",
             buckets=HEALED_SECONDS,
             registry=registry,
         )
@@ -57,7 +57,7 @@ class HealingMetrics(Collector):
         )
         self.rebuilt = Histogram(
             "store_rebuilt_seconds",
-            "from the loss of a storage replica until there were three again",
+            "time from the loss of a storage replica until there were three again",
             buckets=HEALED_SECONDS,
             registry=registry,
         )
@@ -73,9 +73,7 @@ class HealingMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """The gauges, when they are asked for."""
-        groups = GaugeMetricFamily(
-            "store_groups_by_state", "groups led by this node, by how whole they are", labels=["state"]
-        )
+        groups = GaugeMetricFamily("store_groups_by_state", "groups led by this node, by state", labels=["state"])
         tally = Tally(state for state, _ in self._states.values())
         for state in GroupState:
             groups.add_metric([state.value], tally[state])
@@ -219,7 +217,7 @@ class Healer:
             memory.degraded_since = None
         if state is GroupState.HEALTHY and memory.lacking_since is not None and not lacking:
             self._metrics.rebuilt.observe(at - memory.lacking_since)
-            logger.info("%s: %s is whole after %.1f s", self._node, group.name, at - memory.lacking_since)
+            logger.info("%s: %s has all its replicas after %.1f s", self._node, group.name, at - memory.lacking_since)
             memory.lacking_since = None
         degraded = at - memory.degraded_since if memory.degraded_since is not None else 0.0
         self._metrics.state_is(group.name, state, degraded)
@@ -261,7 +259,7 @@ class Healer:
             memory.learning[member.node] = member
             group.step(Teach(member, answer.born))
         else:
-            logger.warning("%s: %s would not host %s: %s", self._node, member.node, group.name, reason)
+            logger.warning("%s: %s refused to host %s: %s", self._node, member.node, group.name, reason)
             self._refused[member.node] = self._clock() + REFUSED_SECONDS
 
     async def _change(self, group: HostedGroup, memory: _Memory, members: tuple[Member, ...], reason: str) -> None:

@@ -154,7 +154,7 @@ class Replicas:
         await begun
         if order.group not in self.groups:
             self._node.lost.discard(order.group)
-            logger.info("%s hosts %s to be taught", self._node.name, order.group)
+            logger.info("%s hosts %s as a learner", self._node.name, order.group)
             self._open(order.group, order.table)
         return Hosting(order.config_lsn)
 

@@ -317,7 +317,7 @@ class StorageNode:
         if isinstance(body, SplitRequest):
             return await self._splitter.answer(self._up(body.group), body)
         if not isinstance(body, ItemRequest | FetchSnapshot):
-            return Refused(ErrorKind.INTERNAL, "not a question for a storage node")
+            return Refused(ErrorKind.INTERNAL, "not a request for a storage node")
         group = self._up(body.group)
         if group is None:
             return self._not_hosted(body)

@@ -78,7 +78,7 @@ class SplitPlanner:
             except TableDamaged as error:
                 self._node.condemn(str(error))
             except apsw.Error as error:
-                logger.warning("%s cannot weigh %s: %s", self._node.name, group.name, error)
+                logger.warning("%s cannot measure %s: %s", self._node.name, group.name, error)
 
     async def _weigh(self, group: HostedGroup) -> None:
         start, lsn = group.partition.start, group.replica.applied_lsn

@@ -75,7 +75,7 @@ class Gateway:
     async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (all regions are equal)
         """Answer another region."""
         if not isinstance(body, StepsForTable):
-            return Refused(ErrorKind.INTERNAL, "not a question for a gateway")
+            return Refused(ErrorKind.INTERNAL, "not a request for a gateway")
         return GlobalResults(await self._here(self._table(body.table), body.steps))
 
     def _table(self, name: str) -> Table | None:

@@ -99,7 +99,7 @@ class Replicator(Collector):
         lag = GaugeMetricFamily("store_replication_lag_seconds", "age of the oldest unshipped write", labels=labels)
         backlog = GaugeMetricFamily("store_replication_backlog_items", "items with unshipped writes", labels=labels)
         age = GaugeMetricFamily(
-            "store_region_scrub_age_seconds", "since the last complete scrub, or since the election", labels=labels
+            "store_region_scrub_age_seconds", "time since the last complete scrub, or since the election", labels=labels
         )
         for lane, shipping in self._shipping.items():
             lag.add_metric(lane.labels, round(shipping.lag_seconds(), 3))

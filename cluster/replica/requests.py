@@ -289,7 +289,7 @@ class Requests:
                 if not await self._node.scrub.mended_held(self._group.name, error.place):
                     raise
             if asyncio.get_running_loop().time() > deadline or not self._group.leads():
-                return Refused(ErrorKind.TIMEOUT, "the item had to be mended first, and the write was not made")
+                return Refused(ErrorKind.TIMEOUT, "the item had to be repaired first, and the write was not made")
             return await self._replicate(body)
         finally:
             self.locks.release(body.key)

@@ -109,7 +109,11 @@ class FastPath:
             return None
         self._suspects.add(node, self._hub.time())
         if isinstance(came, Unreachable):
-            return StoreError(ErrorKind.UNREACHABLE, f"{node} fell while it was asked", via=via) if came.sent else None
+            return (
+                StoreError(ErrorKind.UNREACHABLE, f"{node} went down during the request", via=via)
+                if came.sent
+                else None
+            )
         if isinstance(came, NoAnswer):
             return StoreError(ErrorKind.TIMEOUT, f"{node} did not answer in time", via=via)
         return StoreError(ErrorKind.INTERNAL, f"unexpected {type(came).__name__}", via=via)

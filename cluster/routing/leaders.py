@@ -102,7 +102,7 @@ class Leaders:
             self.suspects.add(node, asyncio.get_running_loop().time())
             if not error.sent:
                 raise NotAsked(ErrorKind.UNREACHABLE, f"{node} is unreachable", via=via) from None
-            raise StoreError(ErrorKind.UNREACHABLE, f"{node} fell while it was asked", via=via) from None
+            raise StoreError(ErrorKind.UNREACHABLE, f"{node} went down during the request", via=via) from None
         except NoAnswer:
             self.suspects.add(node, asyncio.get_running_loop().time())
             raise StoreError(ErrorKind.TIMEOUT, f"{node} did not answer in time", via=via) from None

@@ -68,7 +68,7 @@ class MemDs:
         if isinstance(body, WhatRoutes):
             same = body.known == self.version
             return Routes(self.version, None if same else tuple(self._table_of.values()))
-        return Refused(ErrorKind.INTERNAL, "not a question for MemDS")
+        return Refused(ErrorKind.INTERNAL, "not a request for MemDS")
 
     def table(self, name: str) -> Table | None:
         """The table, also if the region is only its witness."""

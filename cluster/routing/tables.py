@@ -47,7 +47,7 @@ class TableCache:
 
     async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002
         """Nobody asks a router."""
-        return Refused(ErrorKind.INTERNAL, "routers answer no questions")
+        return Refused(ErrorKind.INTERNAL, "routers serve no internal requests")
 
     def put(self, table: Table | None, *, name: str | None = None) -> None:
         """What is known of a table now; an older definition does not replace a newer one."""

@@ -120,7 +120,7 @@ class Digests:
         try:
             reading = _Reading(self._items.snapshot_reader())
         except apsw.Error as error:
-            logger.warning("%s: its disk refuses a look at its items: %s", self._node, error)
+            logger.warning("%s: cannot read its items from disk: %s", self._node, error)
             return None
         except TableDamaged as error:
             self._condemn(str(error))
@@ -178,7 +178,7 @@ class Digests:
         return hosted is not None and hosted.kept is Kept.ITEMS
 
     def _refused(self, group: str) -> Refused:
-        return Refused(ErrorKind.UNAVAILABLE, f"{self._node} has not the items of {group} that are asked for")
+        return Refused(ErrorKind.UNAVAILABLE, f"{self._node} does not have the requested items of {group}")
 
     # --- rows -----------------------------------------------------------------------------------------------------------
 

@@ -79,4 +79,4 @@ class IndexUpkeep:
         if isinstance(error, TableDamaged):
             self._node.condemn(str(error))
         else:
-            logger.warning("%s: its disk refuses a change of its indexes: %s", self._node.name, error)
+            logger.warning("%s: cannot write its indexes to disk: %s", self._node.name, error)

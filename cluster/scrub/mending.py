@@ -92,7 +92,7 @@ class Mender:
             case Verdict.UNDECIDED:
                 self._metrics.mismatches.inc()
                 self._metrics.undecided.inc()
-                logger.info("%s: %s: nobody can say what is right at %s", self._node.name, group.name, place)
+                logger.info("%s: %s: no majority for the row at %s", self._node.name, group.name, place)
                 return Mending.UNDECIDED
             case Verdict.ARCHIVE_DIFFERS:
                 self._metrics.mismatches.inc()

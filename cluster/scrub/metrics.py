@@ -24,7 +24,7 @@ class ScrubMetrics(Collector):
             "store_scrub_index_repaired", "index rows rewritten from this node's items", registry=registry
         )
         self.undecided = Counter(
-            "store_scrub_undecided", "times that no majority said which row is right", registry=registry
+            "store_scrub_undecided", "times that there was no majority for a row", registry=registry
         )
         self.seconds = Histogram("store_scrub_seconds", "time of one scrub", buckets=_SECONDS, registry=registry)
         registry.register(self)

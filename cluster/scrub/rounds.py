@@ -102,7 +102,7 @@ class Rounds:
 
     async def _reference_or_none(self, group: HostedGroup, lsn: int) -> Reference | None:
         reference, told = await self._reference(group, lsn)
-        logger.info("%s: the archive of %s is asked what is right: %s", self._node.name, group.name, told)
+        logger.info("%s: comparing with the archive of %s: %s", self._node.name, group.name, told)
         return reference
 
     async def _digest(self, reference: Reference) -> DigestIs:

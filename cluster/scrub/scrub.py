@@ -102,7 +102,7 @@ class Scrub:
     def _ended(self, group: str, place: Position, task: asyncio.Task[Mending]) -> None:
         self._mending.pop((group, place), None)
         if not task.cancelled() and (error := task.exception()) is not None:
-            logger.error("%s: mending the row at %s of %s failed", self._node.name, place, group, exc_info=error)
+            logger.error("%s: repairing the row at %s of %s failed", self._node.name, place, group, exc_info=error)
         elif not task.cancelled():
             logger.info("%s: the damaged row at %s of %s: %s", self._node.name, place, group, task.result())
 

@@ -140,7 +140,7 @@ class _LogFile(LogLayer, apsw.VFSFile):
         try:
             self._files.keep_mark(mark)
         except OSError as error:
-            raise apsw.IOError(f"the log cannot begin anew: {error}") from error
+            raise apsw.IOError(f"the log cannot be restarted: {error}") from error
 
     def raw_read(self, amount: int, offset: int) -> bytes:
         return apsw.VFSFile.xRead(self, amount, offset)

@@ -188,7 +188,7 @@ class GroupCommit:
                 seconds = await self._worker.run(partial(self._wal.append, records))
             except OSError as error:
                 if self.failing is None:
-                    logger.warning("%s: the disk refuses: %s", self._name, error)
+                    logger.warning("%s: cannot write to the disk: %s", self._name, error)
                 self.failing = error.errno
                 await asyncio.sleep(RETRY_SECONDS)
             else:

@@ -40,7 +40,7 @@ class TableKeeping:
         try:
             change()
         except (apsw.Error, OSError) as error:
-            logger.warning("%s: its disk refuses a change of its items: %s", self._name, error)
+            logger.warning("%s: cannot write its items to disk: %s", self._name, error)
             return False
         except TableDamaged as error:
             self.condemn(str(error))
@@ -73,7 +73,7 @@ class TableKeeping:
         except (PageDamaged, apsw.CorruptError) as error:
             self.condemn(str(error))
         except apsw.Error as error:
-            logger.warning("%s cannot fold its items' log: %s", self._name, error)
+            logger.warning("%s cannot checkpoint its item table: %s", self._name, error)
 
     def close(self, *, crash: bool) -> None:
         """Close the table; after a ``crash`` what was not committed is gone. A damaged one is set aside."""

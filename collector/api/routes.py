@@ -239,7 +239,7 @@ class CollectorApi:
             raise RejectedError(RejectionReason.BUSY, "too many batches are waiting: send it again") from error
         except StorageUnavailableError as error:
             raise RejectedError(
-                RejectionReason.STORAGE_UNAVAILABLE, f"nothing was kept, send it again: {error}"
+                RejectionReason.STORAGE_UNAVAILABLE, f"nothing was stored, send it again: {error}"
             ) from error
 
     def _decode_and_check(self, body: bytes) -> Batch:
@@ -255,7 +255,8 @@ class CollectorApi:
         self._metrics.feed_lag.set(max(0, self._writer.status.newest - params.after))
         if params.after > self._writer.status.issued and params.after > await self._read_issued_cursor():
             return self._gone_response(
-                await self._reader.feed(0, 1), "this ledger has not come so far: it is another one"
+                await self._reader.feed(0, 1),
+                "the cursor is beyond the end of this feed, so it belongs to another ledger",
             )
         if params.wait:
             try:

@@ -42,7 +42,7 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
         audit.checked["exclusions"] += _query_number(database, "SELECT count(*) FROM exclusions")
         rows = database.execute("SELECT serial, name, digest FROM manifests ORDER BY serial").fetchall()
         for first, last in find_gaps(serial for serial, _, _ in rows):
-            audit.add_finding("manifest_missing", f"{path} table manifests", f"numbers {first}–{last} are not there")
+            audit.add_finding("manifest_missing", f"{path} table manifests", f"numbers {first}–{last} are missing")
     except sqlite3.DatabaseError as error:
         audit.add_finding("damaged_file", str(path), f"cannot be read: {error}")
         return {}
@@ -96,7 +96,7 @@ def _check_versions(database: sqlite3.Connection, path: Path, audit: Audit) -> N
         versions[start].append(version)
     for start, present in versions.items():
         for first, last in find_gaps(present):
-            audit.add_finding("version_missing", f"{path}, interval {start}", f"versions {first}–{last} are not there")
+            audit.add_finding("version_missing", f"{path}, interval {start}", f"versions {first}–{last} are missing")
 
 
 def _check_coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> None:

@@ -92,7 +92,7 @@ def read(body: bytes) -> Frame:
     if frame.end != len(body):
         raise BulkRejectedError(BulkRejectionReason.MALFORMED, f"byte {frame.end}: more than one frame")
     if isinstance(frame.header, FeedHeader):
-        raise BulkRejectedError(BulkRejectionReason.MALFORMED, "header: an entry of the feed is not for sending")
+        raise BulkRejectedError(BulkRejectionReason.MALFORMED, "header: this is a feed entry, not a batch")
     return frame
 
 
@@ -189,7 +189,7 @@ class Admission:
             number = int(frame.numbers[differs][0])
             raise BulkRejectedError(
                 BulkRejectionReason.SERIES_CONFLICT,
-                f"number {number} means another series in boot {header.boot!r} already",
+                f"number {number} is already registered for another series in boot {header.boot!r}",
             )
         sender = self.senders.touch(header.host, header.boot, header.zone, at)
         if not bool(np.any(registered_ids == UNKNOWN)):

@@ -102,15 +102,13 @@ def _check_sealed_files(folder: Path, audit: Audit) -> None:
             audit.add_finding("unknown_file", str(path), "not a sealed interval's name")
     for start, files in versions.items():
         for first, last in find_gaps(version for version, _, _ in files):
-            audit.add_finding(
-                "version_missing", f"{folder}, interval {start}", f"versions {first}–{last} are not there"
-            )
+            audit.add_finding("version_missing", f"{folder}, interval {start}", f"versions {first}–{last} are missing")
         before = (0, 0)
         for version, through, path in sorted(files):
             total = _check_sealed_file(path, start, version, audit)
             if total is not None and (through, total) < before:
                 audit.add_finding(
-                    "sums_differ", str(path), "less was counted, or up to an earlier entry, than in the version before"
+                    "sums_differ", str(path), "it has lower counts or an earlier cursor than the previous version"
                 )
             before = (through, total or 0)
 

@@ -52,7 +52,7 @@ def check(frame: Frame, header: Names) -> SeriesDefinitions:
         )
     columns = {column.dimension: column for column in frame.columns}
     if len(columns) < len(frame.columns):
-        raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "columns: a dimension comes twice")
+        raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "columns: a dimension appears twice")
     for column in frame.columns:
         _check_column(column)
     table = columns.pop("table", None)
@@ -85,13 +85,13 @@ def _check_shape(shape: Shape, header: Names) -> None:
     if invalid_dimension is not None:
         value = shape[DIMENSIONS.index(invalid_dimension)]
         raise BulkRejectedError(
-            BulkRejectionReason.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not of its vocabulary"
+            BulkRejectionReason.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not an allowed value"
         )
     host = shape[DIMENSIONS.index("host")]
     if shape[DIMENSIONS.index("vantage")] == Vantage.CANARY and host != header.host:
         raise BulkRejectedError(
             BulkRejectionReason.FOREIGN_HOST,
-            f"column 'host': {host!r}: a canary speaks for itself, here {header.host!r}",
+            f"column 'host': {host!r}: a canary may report only its own host, which is {header.host!r}",
         )
 
 

@@ -146,7 +146,9 @@ class CountersApi:
         after, wait = query.parse_counters_feed(request.query, WAIT_SECONDS_MAX)
         writer = await self.get_writer()
         if after > writer.status.newest:
-            return self._gone_response(writer, "this log has not come so far: it is another one")
+            return self._gone_response(
+                writer, "the cursor is beyond the end of this feed, so it belongs to another log"
+            )
         if wait:
             try:
                 async with asyncio.timeout(wait):

@@ -72,7 +72,7 @@ class CounterSender:
             if status in (200, 409):
                 pause = PAUSE_SECONDS
                 continue
-            logger.warning("counters not taken: %s", self.outgoing.problem)
+            logger.warning("counters were not accepted: %s", self.outgoing.problem)
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_SECONDS_MAX)
 

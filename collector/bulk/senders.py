@@ -99,7 +99,7 @@ class SenderRegistry:
         if sender is None:
             if len(self.by_name) >= SENDERS_MAX:
                 raise BulkRejectedError(
-                    BulkRejectionReason.TOO_MANY_SENDERS, f"{SENDERS_MAX} senders are remembered already"
+                    BulkRejectionReason.TOO_MANY_SENDERS, f"the limit of {SENDERS_MAX} senders is reached"
                 )
             sender = TrackedSender(host, boot)
         self.by_name[host, boot] = sender

@@ -155,11 +155,11 @@ class CounterWriter:
         except (OSError, LedgerError) as error:
             self._broken = True
             return BulkRejectedError(
-                BulkRejectionReason.STORAGE_UNAVAILABLE, f"nothing was kept, send it again: {error}"
+                BulkRejectionReason.STORAGE_UNAVAILABLE, f"nothing was stored, send it again: {error}"
             )
         except Exception as error:
             self._broken = True
-            logger.exception("counters: a body could not be taken")
+            logger.exception("counters: a body could not be stored")
             return error
 
     def _report_results(self, jobs: list[_CounterJob], results: list[Any], *, seconds: float | None = None) -> None:
@@ -192,7 +192,7 @@ class CounterWriter:
             except OSError as error:
                 logger.error("counters: nothing was sealed: %s", error)  # noqa: TRY400 (a full disk needs no traceback)
             except Exception:
-                logger.exception("counters: housekeeping failed; counters are taken all the same")
+                logger.exception("counters: housekeeping failed; counters are still accepted")
             await asyncio.sleep(ROUND_SECONDS)
 
     async def run_round(self, at: float) -> None:

@@ -69,7 +69,7 @@ class CsmServer:
             sock = _open_socket(self._config)
         except OSError as error:
             logger.error(  # noqa: TRY400 (no traceback is needed)
-                "SDK events are not heard: %s:%s (UDP): %s. Set collector.customers.csm_port to a free port, or to 0",
+                "cannot listen for SDK events on %s:%s (UDP): %s. Set collector.customers.csm_port to a free port, or to 0",
                 self._config.csm_host,
                 self._config.csm_port,
                 error.strerror,
@@ -83,7 +83,7 @@ class CsmServer:
             self._previous_run, self._context.clock(), late_seconds=self._context.late_seconds
         )
         loop.add_reader(sock.fileno(), self._receive, sock)
-        logger.info("SDK events are heard at %s:%d (UDP)", self._config.csm_host, self.port)
+        logger.info("listening for SDK events on %s:%d (UDP)", self._config.csm_host, self.port)
         try:
             while True:
                 await asyncio.sleep(FLUSH_SECONDS)

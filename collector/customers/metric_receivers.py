@@ -77,7 +77,7 @@ class MetricReceivers:
                 rejected = await asyncio.shield(asyncio.create_task(self._ingest_otlp(metrics)))
         except RequestRejectedError as error:
             return self._reject(request, "otlp", error)
-        detail = f"{rejected} points were not taken: see /metrics, collector_customers_points_total"
+        detail = f"{rejected} points were not accepted: see /metrics, collector_customers_points_total"
         if content_type == JSON:
             result = (
                 {"partialSuccess": {"rejectedDataPoints": str(rejected), "errorMessage": detail}} if rejected else {}

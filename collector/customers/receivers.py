@@ -60,7 +60,7 @@ class CustomerReceivers:
                 from collector.customers.batch_submitter import BatchSubmitter  # noqa: PLC0415
                 from collector.customers.metric_receivers import MetricReceivers  # noqa: PLC0415
             except OSError as error:  # out of files: senders retry after a 503, but not after a 500
-                raise StorageUnavailableError(f"nothing was kept, send it again: {error}") from error
+                raise StorageUnavailableError(f"nothing was stored, send it again: {error}") from error
             self._metric_receivers = MetricReceivers(
                 self._context,
                 BatchSubmitter(self._writer, "metrics", clock=self._context.clock),

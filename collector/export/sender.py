@@ -214,9 +214,7 @@ class RemoteWriteSender:
     def _skip_gap(self, after: int, cursor: int) -> None:
         """Count and skip entries that expired from the feed. The totals continue without them."""
         lost = max(0, cursor - after)
-        logger.error(
-            "remote write to %s: %d feed entries were forgotten before they were sent", self._config.name, lost
-        )
+        logger.error("remote write to %s: %d feed entries expired before they were sent", self._config.name, lost)
         self._metrics.gaps.labels(self._config.name).inc()
         self._metrics.gap_entries.labels(self._config.name).inc(lost)
         self._position_file.skip_to(cursor)

@@ -43,7 +43,7 @@ def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str]
         if path not in manifests and path in paths:
             continue  # damaged, and already reported
         if path not in manifests:
-            audit.add_finding("manifest_missing", path, "the ledger knows it, the history has it no more")
+            audit.add_finding("manifest_missing", path, "the ledger lists it, but it is missing from the history")
         elif manifests[path].digest != digest:
             audit.add_finding("manifest_changed", path, "it is not the one that the ledger wrote")
     _check_chains(manifests, audit)
@@ -73,7 +73,7 @@ def _load_manifests(store: HistoryStore, paths: set[str], audit: Audit) -> tuple
             continue
         build_path = layout.day_manifest_path if entry.seconds == DAY_SECONDS else layout.hour_manifest_path
         if path != build_path(entry.start, entry.ledger, entry.number):
-            audit.add_finding("manifest_misplaced", path, "it speaks of another hour, ledger or number")
+            audit.add_finding("manifest_misplaced", path, "it names another hour, ledger or number")
         manifests[path] = entry
     return manifests, removed
 
@@ -83,11 +83,11 @@ def _check_chains(manifests: Mapping[str, Manifest], audit: Audit) -> None:
     for ledger in sorted({entry.ledger for entry in manifests.values()}):
         chain = {entry.serial: (path, entry) for path, entry in manifests.items() if entry.ledger == ledger}
         for first, last in find_gaps(chain):
-            audit.add_finding("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are not there")
+            audit.add_finding("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are missing")
         for serial, (path, entry) in sorted(chain.items()):
             before = chain.get(serial - 1)
             if before is not None and entry.previous != before[1].digest:
-                audit.add_finding("manifest_changed", before[0], f"{path} was written after another one than this")
+                audit.add_finding("manifest_changed", before[0], f"{path} does not follow this manifest")
 
 
 Sums = dict[tuple[int, int], tuple[int, list[int]]]
@@ -161,7 +161,7 @@ class _FileChecker:
         self._audit.checked["files"] += 1
         data = self._store.read(file.path)
         if len(data) != file.bytes or hashlib.sha256(data).hexdigest() != file.sha256:
-            problem = f"its SHA-256 is not that of its manifest ({len(data)} bytes, {file.bytes} said)"
+            problem = f"its SHA-256 differs from its manifest's ({len(data)} bytes, expected {file.bytes})"
             self._audit.add_finding("damaged_file", file.path, problem)
             return None
         try:
@@ -219,7 +219,7 @@ def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
     for (ledger, start), present in versions.items():
         for first, last in find_gaps(present):
             audit.add_finding(
-                "version_missing", f"ledger {ledger}, interval {start}", f"versions {first}–{last} are not there"
+                "version_missing", f"ledger {ledger}, interval {start}", f"versions {first}–{last} are missing"
             )
 
 
@@ -244,7 +244,7 @@ def audit_index(folder: Path, store: HistoryStore, audit: Audit) -> None:
             _compare_sums(history, manifests.get(digest), {}, audit)
     except sqlite3.DatabaseError as error:
         audit.add_finding(
-            "damaged_file", str(path), f"cannot be read: {error}; a collector that starts without it makes it anew"
+            "damaged_file", str(path), f"cannot be read: {error}; a collector that starts without it rebuilds it"
         )
     except (ManifestError, HistoryUnavailable, FileNotFoundError):
         return  # already reported by the audit of the history

@@ -50,7 +50,7 @@ class HistoryIndex:
         except sqlite3.OperationalError:  # locked, disk full or no permission: discarding it would not help
             raise
         except sqlite3.DatabaseError as error:
-            logger.warning("%s is made anew from the history: %s", self._path, error)
+            logger.warning("%s is rebuilt from the history: %s", self._path, error)
             self.discard()
             self._write_connection = _open_database(self._path)
         self._read_connection = _open_database(self._path)
@@ -153,4 +153,4 @@ def _make_tables(database: sqlite3.Connection) -> None:
     if version == 0:
         database.executescript(";\n".join(("BEGIN", *_TABLES, "COMMIT")))
     elif version != VERSION:
-        raise sqlite3.DatabaseError(f"it has version {version}, this program makes {VERSION}")
+        raise sqlite3.DatabaseError(f"it has version {version}, but this program writes {VERSION}")

@@ -102,7 +102,7 @@ class History:
                 path: manifest.decode(body) for path, body in (self._use_index(HistoryIndex.manifests) or {}).items()
             }
         except ManifestError as error:
-            logger.warning("the history is read anew, its index holds a damaged manifest: %s", error)
+            logger.warning("the history is read again, because its index holds a damaged manifest: %s", error)
             return
         with self._lock:
             for path, cached_manifest in cached.items():
@@ -143,7 +143,7 @@ class History:
         try:
             return work(self._index)
         except sqlite3.Error as error:
-            logger.error("the history's index is given up until the next start, questions read files: %s", error)  # noqa: TRY400
+            logger.error("the history's index is not used until the next start, so queries read the files: %s", error)  # noqa: TRY400
             self._index.discard()
             self._index = None
             return None

@@ -88,7 +88,7 @@ class HistoryMaintainer:
             except StorageUnavailableError:
                 pass  # the writer has logged it
             except Exception:
-                logger.exception("the history was not carried on; batches are taken all the same")
+                logger.exception("writing the history failed; batches are still accepted")
             await asyncio.sleep(BETWEEN_SECONDS if done else ROUND_SECONDS)
 
     async def run_round(self, at: float) -> bool:
@@ -98,7 +98,7 @@ class HistoryMaintainer:
         except (HistoryUnavailable, ManifestError) as error:
             self._metrics.history_problems.inc()
             if str(error) != self._problem:
-                logger.error("the history waits: %s", error)  # noqa: TRY400 (a full disk is no fault of the program)
+                logger.error("writing the history is postponed: %s", error)  # noqa: TRY400 (a full disk is no fault of the program)
             self._problem = str(error)
             return False
         self._problem = ""

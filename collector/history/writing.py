@@ -108,7 +108,7 @@ class HistoryWriter:
         digest = hashlib.sha256(data).hexdigest()
         self._store.write(path, data)
         if hashlib.sha256(self._store.read(path)).hexdigest() != digest:
-            raise HistoryUnavailable(f"{self._store.address}: {path} came back different from what was written")
+            raise HistoryUnavailable(f"{self._store.address}: {path} differs from what was written")
         return ManifestFile(
             path=path,
             kind=kind,

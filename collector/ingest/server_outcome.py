@@ -94,7 +94,7 @@ def classify_request(failure: Observation, report: RouterReport | None) -> tuple
     request = _find_nearest(failure, (candidate for candidate in report.found if candidate.id == failure.request_id))
     if request is None:
         if report.since > failure.at - CLOCK_SKEW_SECONDS:
-            return ServerOutcome.UNKNOWN, "the router's memory does not reach back so far"
+            return ServerOutcome.UNKNOWN, "the router's record of requests does not go back that far"
         return ServerOutcome.NOT_SEEN, ""
     after_ms = (request.at - failure.at) * 1000
     detail = f"arrived after {after_ms:.0f} ms, {request.status or 'under way'} {request.error}".strip()

@@ -101,7 +101,7 @@ class JetStreamIntake:
                 try:
                     await client.publish(SUBJECT, msgspec.json.encode(requests))
                 except (Error, OSError) as error:
-                    logger.debug("asks not published: %r", error)
+                    logger.debug("cannot publish confirmation requests: %r", error)
 
     async def _connect(self) -> "Client":
         """Connect, retrying until a server accepts the connection."""
@@ -188,7 +188,7 @@ class JetStreamIntake:
         try:
             admitted = admit(message.data, at=self._clock(), late_seconds=self._late_seconds)
         except RejectedError as rejection:
-            logger.error("a message of the stream is no batch and is lost: %s", rejection)  # noqa: TRY400
+            logger.error("a message of the stream is not a batch and is dropped: %s", rejection)  # noqa: TRY400
             self._metrics.count_rejection(rejection.reason)
             await message.term()
             return

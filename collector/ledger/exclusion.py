@@ -42,7 +42,7 @@ class Exclusion:
         if not 0 <= self.start < self.end:
             raise ValueError("an exclusion's end must be after its start")
         if not self.reason.strip() or not self.who.strip():
-            raise ValueError("an exclusion says who wants it and why")
+            raise ValueError("an exclusion needs an author and a reason")
         if unknown := [name for name, _ in self.where if name not in WHERE]:
             raise ValueError(f"{', '.join(unknown)}: an exclusion can be limited by {', '.join(WHERE)}")
 

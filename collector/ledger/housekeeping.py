@@ -93,7 +93,7 @@ class Housekeeper:
             except StorageUnavailableError:
                 pass  # the writer has logged it
             except Exception:
-                logger.exception("housekeeping failed; batches are taken all the same")
+                logger.exception("housekeeping failed; batches are still accepted")
             await asyncio.sleep(ROUND_SECONDS)
 
     async def _run_round(self, at: float) -> None:

@@ -44,7 +44,7 @@ class FileUpkeep:
                 except StorageUnavailableError:
                     pass  # the writer has reported it
                 except Exception:
-                    logger.exception("upkeep of the ledger failed; batches are accepted all the same")
+                    logger.exception("upkeep of the ledger failed; batches are still accepted")
                 await asyncio.sleep(ROUND_SECONDS)
 
     async def _check_regularly(self) -> None:

@@ -120,7 +120,7 @@ class WriteThread(Generic[J]):
     def record_health(self, problem: str) -> None:
         """Record the last write's ``problem`` (empty on success), and log each change of health once."""
         if problem and self._status.healthy:
-            logger.error("%s not writable, what comes is answered 503 until it is: %s", self._name, problem)
+            logger.error("%s is not writable, so requests get 503 until it is: %s", self._name, problem)
         if not problem and not self._status.healthy:
             logger.warning("%s writable again", self._name)
         self._status.healthy, self._status.problem = not problem, problem

@@ -120,5 +120,5 @@ async def _query_router(session: aiohttp.ClientSession, url: str, ids: set[str])
                 return None
             return decode(await response.content.read(RESPONSE_BYTES_MAX))
     except (aiohttp.ClientError, TimeoutError, OSError) as error:
-        logger.debug("no word from %s: %r", url, error)
+        logger.debug("cannot look up requests at %s: %r", url, error)
         return None

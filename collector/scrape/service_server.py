@@ -76,7 +76,9 @@ class ServiceServer:
     def _count(self, process: ProcessSnapshot, text: str, at: float) -> ScrapeResult:
         commit = partial(self._replicas.commit, process, at)
         if self._replicas.is_indistinct(process):
-            detail = "several processes respond, with the same process_start_time_seconds, none, or ever another"
+            detail = (
+                "several processes respond, with the same process_start_time_seconds, none, or one that keeps changing"
+            )
             return ScrapeResult(problem=INDISTINCT, detail=detail, commit=commit)
         if not process.counters and not metrics_page.is_idle(text, self._counter_name):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)

@@ -36,7 +36,7 @@ _ACTIVE = f"sum by (region) ({q.fresh('cfa_active')} or 0 * last_over_time({q.se
 BOARD = board(
     "alarms", "Alarms and their delivery", "Whether pages reach people, and how fast.",
     [
-        p.single_stat("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
+        p.single_stat("Open pages", "The console names the cause of each.", p.FAULTS, q.open_incidents("page")),
         p.single_stat("Broken destinations", "They have accepted no page for too long. Check keys and network.", p.FAULTS, f"sum({_BROKEN})"),
         _time_to_page("Time to page, median", "0.5"),
         _time_to_page("Time to page, worst", "1|1.0"),

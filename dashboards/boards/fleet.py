@@ -54,8 +54,8 @@ BOARD = board(
     [p.timeline("Locations over time", "The state of each location.", _LOCATION_SCALE, _STATES, "{{location}}")],
     "Canaries with a metrics port (joined ones have none)",
     [
-        p.single_stat("Hosts probing", "Canary hosts that are fit to measure.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOST_STATES}) == bool 0)"),
-        p.single_stat("Hosts recused", "They found themselves unfit. Their results are stored but not used.", p.WARNINGS, f"sum({_UNTRUSTED})"),
+        p.single_stat("Hosts probing", "Canary hosts that pass their self-check.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOST_STATES}) == bool 0)"),
+        p.single_stat("Hosts recused", "They failed their self-check. Their results are stored but not used.", p.WARNINGS, f"sum({_UNTRUSTED})"),
         p.single_stat("Hosts silent", "Prometheus reached them in the last hour and does not now.", p.FAULTS, f"sum(({_HOST_STATES}) == bool 2)"),
         p.single_stat(
             "Ledger", "If a collector cannot write, check its disk.",

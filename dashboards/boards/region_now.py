@@ -31,7 +31,7 @@ _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')
 BOARD = board(
     "region-now", "Region now", "Which zones, endpoints and operations fail, as canaries see it.",
     [
-        p.single_stat("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
+        p.single_stat("Open pages", "The console names the cause of each.", p.FAULTS, q.open_incidents("page")),
         p.single_stat("Open tickets", "Incidents that wake nobody.", p.WARNINGS, q.open_incidents("ticket")),
         p.single_stat(
             "Last 5 minutes", "Availability of reads or of writes, whichever is worse.",

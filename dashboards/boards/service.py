@@ -66,7 +66,7 @@ BOARD = board(
     "Incidents and budget",
     [
         p.value_table(
-            "Open incidents", "The console has the culprit and the evidence of each.",
+            "Open incidents", "The console has the cause and the evidence of each.",
             ("incident", "severity"), {"First failure": (p.MOMENT, f"min without (service) ({q.incidents(q.SERVICE)})")}, ("Severity",),
         ).height(4),
     ],

@@ -56,7 +56,7 @@ BOARD = board(
     ],
     [
         p.graph("Disk sync, p99", "Each write waits for a sync in two zones.", p.SECONDS, {"{{zone}}": q.p99("store_wal_fsync_seconds", q.ZONE, by="zone")}),
-        p.timeline("Servers", "A lane is down while one of its servers does not answer.", p.UP, f"min by (zone, job) ({_UP})", "{{zone}} {{job}}"),
+        p.timeline("Servers", "A row shows down while one of its servers does not answer.", p.UP, f"min by (zone, job) ({_UP})", "{{zone}} {{job}}"),
     ],
     variable="zone",
 )  # fmt: skip

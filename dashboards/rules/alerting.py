@@ -49,7 +49,7 @@ def _burn_rule(objective: str, level: str, burn: BurnRateAlert) -> Rule:
         "annotations": {
             "summary": f"{subject}: {burn.factor:g} times the error budget of {objective} % for {burn.long}",
             "description": (
-                f"More than {limit} of what canaries asked has failed over {burn.long} and over {burn.short}: "
+                f"More than {limit} of the canaries' probes failed over {burn.long} and over {burn.short}: "
                 f"{burn.share} of a 30-day budget in {burn.long}. Share now: {{{{ $value | humanizePercentage }}}}."
             ),
         },
@@ -83,7 +83,7 @@ def _unobserved_rule(objective: str) -> Rule:
         "for": "2m",
         "labels": {"severity": "ticket", "objective": objective, "scope": "zone"},
         "annotations": {
-            "summary": "zone {{ $labels.zone }}: no canary has asked anything for five minutes",
-            "description": "Nothing is known of this zone until its canaries ask again. If it has been given up, silence this for 30 days.",
+            "summary": "zone {{ $labels.zone }}: no canary has sent a probe for five minutes",
+            "description": "Nothing is known of this zone until its canaries probe again. If it has been retired, silence this for 30 days.",
         },
     }

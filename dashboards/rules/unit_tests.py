@@ -171,7 +171,7 @@ def _unobserved_zone_case(objective: str) -> Case:
     all_labels = {**labels, "region": "eu", "zone": "az1"}
     alert_series = "ALERTS{" + ", ".join(f'{name}="{all_labels[name]}"' for name in sorted(all_labels)) + "}"
     return {
-        "name": f"{objective} %: nobody asks any more",
+        "name": f"{objective} %: no canary probes any more",
         "interval": "1m",
         "input_series": [
             _input_series("success", "0+600x30 stale _x300 0+600x20"),

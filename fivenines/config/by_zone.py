@@ -23,5 +23,5 @@ def require_unique_addresses(zones: dict[str, tuple[str, ...]]) -> dict[str, tup
     addresses = [address for zone_addresses in zones.values() for address in zone_addresses]
     duplicates = sorted(address for address, times in Counter(addresses).items() if times > 1)
     if duplicates:
-        raise ValueError(f"{', '.join(duplicates)} stands here twice")
+        raise ValueError(f"{', '.join(duplicates)} is listed twice")
     return zones

@@ -70,7 +70,9 @@ async def connect(access: NatsAccess, **options: Any) -> "Client":
             return await nats.connect(server, **credentials, allow_reconnect=False, **options)
         except Exception as error:  # noqa: BLE001 -- a half-written file makes nkeys raise its own errors
             last_error = error
-    raise ConnectionError(f"no NATS server at {', '.join(access.servers)} lets us in: {last_error!r}") from last_error
+    raise ConnectionError(
+        f"no NATS server at {', '.join(access.servers)} accepts the connection: {last_error!r}"
+    ) from last_error
 
 
 def _credentials(access: NatsAccess) -> dict[str, Any]:

@@ -32,9 +32,9 @@ class ReloadingValue(Generic[T]):
             self._state = state
             try:
                 self._value = self._make()
-                logger.info("read again: %s", self._file_names())
+                logger.info("reloaded: %s", self._file_names())
             except (OSError, ValueError) as error:
-                logger.warning("%s: not used, what was there before holds: %s", self._file_names(), error)
+                logger.warning("%s cannot be used, so the previous value stays in use: %s", self._file_names(), error)
         return self._value
 
     def _file_names(self) -> str:

@@ -273,7 +273,7 @@ def decode_header(data: bytes | bytearray | memoryview, at: int = 0) -> Header:
 def _read_header(view: memoryview, at: int) -> tuple[Header, int, int]:
     """Return the header, its end offset, and the frame's declared end offset."""
     if len(view) - at < PREFIX.size:
-        raise FrameError(f"byte {at}: {len(view) - at} bytes are less than a frame's beginning")
+        raise FrameError(f"byte {at}: {len(view) - at} bytes are too few for the start of a frame")
     magic, length, frame_length = PREFIX.unpack_from(view, at)
     begin, end = at + PREFIX.size, at + frame_length
     if magic != MAGIC:
@@ -295,7 +295,7 @@ def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
     cursor = _Cursor(view, header_end + -(header_end - at) % 8, end)
     frame = _read_names(header, cursor) if isinstance(header, Names) else _read_increments(header, cursor)
     if frame.end != end:
-        raise FrameError(f"byte {frame.end}: {end - frame.end} bytes more than the header tells of")
+        raise FrameError(f"byte {frame.end}: {end - frame.end} bytes more than the header declares")
     return frame
 
 

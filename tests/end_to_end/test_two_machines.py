@@ -26,7 +26,7 @@ def start_pair(folder: Path, pair: list[Machine]) -> tuple[Machine, Machine]:
         list(both.map(lambda one: one.run(copy + SHELLS[one.name] + START), pair))
 
     def leading() -> list[Machine]:
-        return [one for one in pair if "judging on" in one.read("fivenines-cfa.log")]
+        return [one for one in pair if "alarm engine listens on" in one.read("fivenines-cfa.log")]
 
     until(leading, seconds=240)  # eight processes start, and then the collectors grant no lease for 15 seconds
     (active,) = leading()

@@ -154,16 +154,16 @@ def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[st
         return f"no probe of this service has counted for {inputs.stale_seconds:g} s"
     if len(rollout.answered):
         last = int(rollout.answered[-1])
-        return None if last >= fresh else f"its last answer was {(SLOTS - 1 - last) * SLOT_SECONDS} s ago"
+        return None if last >= fresh else f"its last response was {(SLOTS - 1 - last) * SLOT_SECONDS} s ago"
     if not rollout.version or not inputs.sources or rollout.version in versions:
         return "no request has been counted yet"
     if versions:
-        return f"no answer has named this version; seen: {', '.join(versions)}"
+        return f"no response has named this version; seen: {', '.join(versions)}"
     return "the service reports no version: set its version_header, or ask with --since TIME alone (docs/reference/gate.md)"
 
 
 def _describe_finding(finding: GateFinding) -> str:
-    problem = "requests fail" if finding.limit_ms is None else f"answers take over {finding.limit_ms:g} ms"
+    problem = "requests fail" if finding.limit_ms is None else f"responses take over {finding.limit_ms:g} ms"
     unnamed = f" ({finding.unnamed} named no version)" if finding.unnamed else ""
     return f"{finding.source} saw {finding.bad} of {finding.total} {problem}{unnamed}"
 

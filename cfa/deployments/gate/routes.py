@@ -87,7 +87,7 @@ class GateApi:
         settings = evaluator.config.inventory.services.get(service or "")
         trusted = canaries if settings and settings.checks else canaries - evaluator.observers.untrusted.keys()
         if canaries and all(at - evaluator.observers.last_seen_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
-            return "monitoring is blind: every canary of this service is silent or recused"
+            return "monitoring is blind: every canary of this service is silent or untrusted"
         running = {observer.host for observer in observers if not version or observer.version == version}
         down = sorted(name for name, target in evaluator.servers.targets.items() if name in running and not target.up)
         return f"the metrics of {down[0]} cannot be read: it may have crashed" if down else None

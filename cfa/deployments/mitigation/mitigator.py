@@ -187,7 +187,7 @@ class Mitigator:
             return
         self._journal.put(replace(action, done_at=self._clock()))
         await self._add_note(
-            incident.id, f"{hook.name} is done, {self._clock() - incident.opened_at:.1f} s after the opening"
+            incident.id, f"{hook.name} has run, {self._clock() - incident.opened_at:.1f} s after the incident opened"
         )
 
     async def _track(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
@@ -198,7 +198,7 @@ class Mitigator:
             if updated.recovered_at is not None and updated.done_at is not None:
                 took = updated.recovered_at - updated.done_at
                 await self._add_note(
-                    action.incident, f"canaries see no failure any more since {took:.1f} s after {action.hook} was done"
+                    action.incident, f"canaries see no more failures, starting {took:.1f} s after {action.hook} ran"
                 )
         if updated.in_force and updated.done_at is not None:
             await self._undo_if_healthy(updated, inputs)
@@ -218,7 +218,8 @@ class Mitigator:
                 await self._call_hook(hook, "undo", body)
                 self._journal.put(replace(action, undone_at=self._clock()))
                 await self._add_note(
-                    action.incident, f"{action.hook} is taken back: the incident is over and the check is well"
+                    action.incident,
+                    f"{action.hook} is undone: the incident is over and the hook's check reports healthy",
                 )
         except HookFailed as error:
-            logger.warning("%s cannot be taken back yet: %s", action.hook, error)
+            logger.warning("%s cannot be undone yet: %s", action.hook, error)

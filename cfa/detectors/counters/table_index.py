@@ -87,7 +87,7 @@ class TableIndex:
             raise FrameError("not a page of series")
         count = frame.header.count
         if count and int(frame.numbers[0]) != self.series:
-            raise FrameError(f"series {self.series} was asked for, {int(frame.numbers[0])} came")
+            raise FrameError(f"requested series {self.series}, but got {int(frame.numbers[0])}")
         columns = {column.dimension: column for column in frame.columns}
         vantage = _map_texts(columns.get("vantage"), count, {str(v): n for n, v in enumerate(VANTAGES)})
         side = _map_texts(columns.get("operation"), count, {str(o): SIDES.index(o.side) for o in OperationClass})

@@ -96,4 +96,4 @@ def describe_outcomes(outcomes: Mapping[str, int]) -> str:
     if not known:
         return ""
     parts = ", ".join(f"{n} {texts[outcome]}" for outcome, n in known.most_common())
-    return f"of {sum(known.values())} failed requests that routers were asked about, {parts}"
+    return f"of {sum(known.values())} failed requests looked up at the routers, {parts}"

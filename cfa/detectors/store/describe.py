@@ -260,11 +260,11 @@ def build_summary(
             f"{_describe_scope(alert, context)} fails {operations}{connection_text} for canaries in {zones}: {statistics} since {since} UTC"
         ]
     if alert.returns:
-        parts.append(f"back again soon after it was over, {alert.returns} time{'s' if alert.returns > 1 else ''} now")
+        parts.append(f"failing again soon after recovering, {alert.returns} time{'s' if alert.returns > 1 else ''} now")
     if seen_by.good:
         parts.append(f"not seen by {', '.join(seen_by.good)}")
     if context.silent_zones:
-        parts.append(f"no word from canaries in {join_names(context.silent_zones)}")
+        parts.append(f"no report from canaries in {join_names(context.silent_zones)}")
     if servers.verdict != "unknown":
         parts.append(f"servers {servers.verdict}: {servers.detail}")
     return "; ".join(parts)

@@ -276,7 +276,7 @@ def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float,
 
 
 def _sla_note(empty: int, *, sla_requested: bool) -> str:
-    notes = [] if sla_requested else ["by the letter of DynamoDB's SLA, which was not asked for"]
+    notes = [] if sla_requested else ["as DynamoDB's SLA defines it, although that SLA is not configured"]
     return "; ".join([*notes, f"{empty} intervals without requests count as 100 %"] if empty else notes)
 
 
@@ -320,7 +320,7 @@ def _insufficient_evidence_note(n: int, objective: float) -> str:
     needed = requests_needed(objective)
     if n < needed:
         return f"not resolvable with {n:,} requests: {needed:,} without a failure would prove {objective * 100:.10g} %"
-    return "the interval holds the objective: it may or may not have been met"
+    return "the confidence interval contains the objective: it may or may not have been met"
 
 
 def _fraction(count: int, total: int) -> float:

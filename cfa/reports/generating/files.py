@@ -73,7 +73,7 @@ async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[s
         return msgspec.json.decode(body, type=kind)
     except msgspec.DecodeError as error:
         raise ReportUnavailable(
-            f"what answers at {cfa_url} is no alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
+            f"the server at {cfa_url} is not an alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
         ) from error
 
 

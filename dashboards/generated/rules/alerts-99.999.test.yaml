@@ -127,7 +127,7 @@ tests:
   - eval_time: 62m
     alertname: FiveninesZoneUnobserved
     exp_alerts: []
-- name: '99.999 %: nobody asks any more'
+- name: '99.999 %: no canary probes any more'
   interval: 1m
   input_series:
   - series: canary_probe_attempts_total{region="eu", zone="az1", endpoint="standard", operation="write", vantage="canary", recused="false", outcome="success"}

@@ -13,7 +13,7 @@ groups:
       scope: region
     annotations:
       summary: 'region {{ $labels.region }}: 14.4 times the error budget of 99.999 % for 1h'
-      description: 'More than 0.000144 of what canaries asked has failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.000144 of the canaries'' probes failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesRegionBudgetBurn
     expr: (region:canary_probe_bad:increase6h / region:canary_probe_valid:increase6h) > 0.00006 and (region:canary_probe_bad:increase30m / region:canary_probe_valid:increase30m) > 0.00006 and region:canary_probe_bad:increase6h
       >= 3
@@ -24,7 +24,7 @@ groups:
       scope: region
     annotations:
       summary: 'region {{ $labels.region }}: 6 times the error budget of 99.999 % for 6h'
-      description: 'More than 0.00006 of what canaries asked has failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00006 of the canaries'' probes failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesRegionBudgetBurn
     expr: (region:canary_probe_bad:increase3d / region:canary_probe_valid:increase3d) > 0.00001 and (region:canary_probe_bad:increase6h / region:canary_probe_valid:increase6h) > 0.00001 and region:canary_probe_bad:increase3d
       >= 3
@@ -35,7 +35,7 @@ groups:
       scope: region
     annotations:
       summary: 'region {{ $labels.region }}: 1 times the error budget of 99.999 % for 3d'
-      description: 'More than 0.00001 of what canaries asked has failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00001 of the canaries'' probes failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
     expr: label_replace((zone:canary_probe_bad:increase1h / zone:canary_probe_valid:increase1h) > 0.000144 and (zone:canary_probe_bad:increase5m / zone:canary_probe_valid:increase5m) > 0.000144 and zone:canary_probe_bad:increase1h
       >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase5m) > 0) > 0.000144) > on (region,
@@ -49,7 +49,7 @@ groups:
       scope: zone
     annotations:
       summary: 'zone {{ $labels.zone }}: 14.4 times the error budget of 99.999 % for 1h'
-      description: 'More than 0.000144 of what canaries asked has failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.000144 of the canaries'' probes failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
     expr: label_replace((zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.00006 and (zone:canary_probe_bad:increase30m / zone:canary_probe_valid:increase30m) > 0.00006 and zone:canary_probe_bad:increase6h
       >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase30m) > 0) > 0.00006) > on (region,
@@ -63,7 +63,7 @@ groups:
       scope: zone
     annotations:
       summary: 'zone {{ $labels.zone }}: 6 times the error budget of 99.999 % for 6h'
-      description: 'More than 0.00006 of what canaries asked has failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00006 of the canaries'' probes failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
     expr: label_replace((zone:canary_probe_bad:increase3d / zone:canary_probe_valid:increase3d) > 0.00001 and (zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.00001 and zone:canary_probe_bad:increase3d
       >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase6h) > 0) > 0.00001) > on (region,
@@ -77,7 +77,7 @@ groups:
       scope: zone
     annotations:
       summary: 'zone {{ $labels.zone }}: 1 times the error budget of 99.999 % for 3d'
-      description: 'More than 0.00001 of what canaries asked has failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00001 of the canaries'' probes failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
     expr: label_replace((endpoint:canary_probe_bad:increase1h / endpoint:canary_probe_valid:increase1h) > 0.000144 and (endpoint:canary_probe_bad:increase5m / endpoint:canary_probe_valid:increase5m) > 0.000144
       and endpoint:canary_probe_bad:increase1h >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m) / (sum by (region, zone, endpoint)
@@ -91,7 +91,7 @@ groups:
       scope: endpoint
     annotations:
       summary: 'endpoint {{ $labels.endpoint }}: 14.4 times the error budget of 99.999 % for 1h'
-      description: 'More than 0.000144 of what canaries asked has failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.000144 of the canaries'' probes failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
     expr: label_replace((endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.00006 and (endpoint:canary_probe_bad:increase30m / endpoint:canary_probe_valid:increase30m) >
       0.00006 and endpoint:canary_probe_bad:increase6h >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m) / (sum by (region,
@@ -105,7 +105,7 @@ groups:
       scope: endpoint
     annotations:
       summary: 'endpoint {{ $labels.endpoint }}: 6 times the error budget of 99.999 % for 6h'
-      description: 'More than 0.00006 of what canaries asked has failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00006 of the canaries'' probes failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
     expr: label_replace((endpoint:canary_probe_bad:increase3d / endpoint:canary_probe_valid:increase3d) > 0.00001 and (endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.00001
       and endpoint:canary_probe_bad:increase3d >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h) / (sum by (region, zone, endpoint)
@@ -119,7 +119,7 @@ groups:
       scope: endpoint
     annotations:
       summary: 'endpoint {{ $labels.endpoint }}: 1 times the error budget of 99.999 % for 3d'
-      description: 'More than 0.00001 of what canaries asked has failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
+      description: 'More than 0.00001 of the canaries'' probes failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneUnobserved
     expr: (zone:canary_probe_valid:increase1h > 0 or zone:canary_probe_valid:increase30d > 0) unless on (region, zone) (zone:canary_probe_valid:increase5m > 0)
     for: 2m
@@ -128,5 +128,5 @@ groups:
       objective: '99.999'
       scope: zone
     annotations:
-      summary: 'zone {{ $labels.zone }}: no canary has asked anything for five minutes'
-      description: Nothing is known of this zone until its canaries ask again. If it has been given up, silence this for 30 days.
+      summary: 'zone {{ $labels.zone }}: no canary has sent a probe for five minutes'
+      description: Nothing is known of this zone until its canaries probe again. If it has been retired, silence this for 30 days.

@@ -68,7 +68,7 @@ def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], inven
 
 
 def _format_destination(destination: dict[str, Any], inventory: Inventory) -> str:
-    delivery = "has not taken it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
+    delivery = "has not accepted it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
     late = " LATE" if destination["in_time"] is False else ""
     error = f"  ({destination['error']})" if destination["error"] else ""
     return f"{inventory.destination_title(destination['name']):<20} {delivery}{late}{error}"

@@ -41,11 +41,11 @@ def _format_action(action: dict[str, Any]) -> str:
     elif action["error"]:
         outcome = f"failed: {action['error']}"
     elif action["done_at"] is None:
-        outcome = "begun; whether it was done is not known"
+        outcome = "started; its outcome is unknown"
     else:
         outcome = "done"
         if action["recovered_at"] is not None:
-            outcome += f", canaries well {action['recovered_at'] - action['done_at']:.1f} s after it"
+            outcome += f", canaries healthy {action['recovered_at'] - action['done_at']:.1f} s after it"
         if action["undone_at"] is not None:
-            outcome += f", taken back after {action['undone_at'] - action['done_at']:.0f} s"
+            outcome += f", undone after {action['undone_at'] - action['done_at']:.0f} s"
     return f"{began}  {action['hook']:<16} {action['incident']}  {outcome}"

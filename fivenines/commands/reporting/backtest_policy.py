@@ -24,7 +24,7 @@ def apply_policy(current: CfaConfig, text: str, file: str = "policy") -> CfaConf
     root, shape = parse_document(text, file), shape_of(CfaConfig)
     changes = root.mapping().get("cfa", root)
     if changes.is_null or not changes.mapping():
-        raise changes.error("the section cfa is empty", "say what is to be changed")
+        raise changes.error("the section cfa is empty", "add the settings to change")
     try:
         changed = CfaConfig.model_validate(_deep_merge(current.model_dump(), values_of(changes, shape)))
     except ValidationError as error:

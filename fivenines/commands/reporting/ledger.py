@@ -226,7 +226,7 @@ def availability(
             f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
         )
     if not rows:  # scripts must not mistake missing data for an objective that was met
-        fail(f"Nothing was observed of {table or 'any table'} in this time: is that its name?", FINDING)
+        fail(f"Nothing was observed for {table or 'any table'} in this time. Check the name.", FINDING)
 
 
 def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:

@@ -90,7 +90,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
     reloader = _make_reloader(config, "canary", zone)
     _check_zone(zone, reloader.config.canary.zones)
     if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
-        fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
+        fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to probe in fivenines.yaml")
     require_runnable_checks(reloader.config)
     _serve("canary", reloader, zone)
 

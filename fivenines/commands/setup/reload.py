@@ -48,7 +48,7 @@ def reload(
     if not outcomes:
         load_config_or_exit(config)  # an error in the file may be why we searched the wrong folder
         fail(
-            f"No fivenines runs by this file with its state in {folder}. Start it, or pass its --config or --state-dir. "
+            f"No fivenines is running with this file and with its state in {folder}. Start it, or pass its --config or --state-dir. "
             "state_dir cannot change while running."
         )
     rejected = any(outcome.problems for outcome in outcomes)

@@ -52,7 +52,7 @@ def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, settings: C
     try:
         _check_patterns(scope, _known_names(client, settings), client)
     except EngineUnreachable:  # a slow status request during an outage must not prevent a silence
-        typer.echo("Warning: no answer about names, so the scope is not checked.", err=True)
+        typer.echo("Warning: the names cannot be fetched, so the scope is not checked.", err=True)
 
 
 def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], client: AlarmEngineClient) -> None:

@@ -146,7 +146,7 @@ def _describe(kind: FaultKind) -> dict[str, Any]:
 
 def _run(coroutine: Coroutine[Any, Any, T]) -> T:
     try:
-        with spinner("waiting for the running parts"):
+        with spinner("waiting for the running components"):
             return asyncio.run(coroutine)
     except (NotRunning, ControlError) as error:
         fail(f"fivenines fault: {error}")

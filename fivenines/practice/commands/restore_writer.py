@@ -68,7 +68,7 @@ class StoreWriter:
                 raise RestoreFailed(f"{operation}: {kind} {response.get('message', '')}".strip())
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_SECONDS_MAX)
-        raise RestoreFailed(f"{operation}: the store at {self._url} did not take it in {ATTEMPTS} attempts")
+        raise RestoreFailed(f"{operation}: the store at {self._url} did not accept it in {ATTEMPTS} attempts")
 
     async def _attempt(self, operation: str, body: bytes) -> tuple[int, dict[str, Any]]:
         target = f"DynamoDB_20120810.{operation}"
@@ -157,7 +157,7 @@ class StoreWriter:
                 return
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_SECONDS_MAX)
-        raise RestoreFailed(f"{len(pending)} items were not taken in {ATTEMPTS} attempts")
+        raise RestoreFailed(f"{len(pending)} items were not accepted in {ATTEMPTS} attempts")
 
 
 def split_batches(items: Sequence[Item]) -> Iterator[list[Item]]:

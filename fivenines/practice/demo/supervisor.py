@@ -132,8 +132,8 @@ class Supervisor:
         output = b""
         with contextlib.suppress(OSError):
             output = path.read_bytes()[self.children[name].log_start :]
-        errors = last_errors(output.decode(errors="replace")) or ["it said nothing"]
-        return "\n    ".join([f"  {name}:", *errors, f"(all of it: {path})"])
+        errors = last_errors(output.decode(errors="replace")) or ["it printed nothing"]
+        return "\n    ".join([f"  {name}:", *errors, f"(full log: {path})"])
 
     async def _restart_on_exit(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         code = await process.wait()

@@ -71,7 +71,7 @@ class Durability:
         if self.power_offs == 0:
             messages.append("no power-off fitted into the time; let it last longer")
         if self.writes_acknowledged == 0:
-            messages.append("no write was acknowledged, so that nothing is proved")
+            messages.append("no write was acknowledged, so nothing is proved")
         if durable:
             messages += _summarize(
                 len(self.lost), "acknowledged write(s) lost", (_describe_lost_write(write) for write in self.lost)
@@ -161,7 +161,7 @@ def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
                 and (write.outcome in _POSSIBLY_APPLIED or write is operation)
             ):
                 continue
-            reason = "never asked for" if write is None else f"written by {write}"
+            reason = "never written" if write is None else f"written by {write}"
             problems.append(f"{operation.pk} showed {value} to a {operation.kind} ({reason})")
     return problems
 

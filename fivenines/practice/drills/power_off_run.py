@@ -53,9 +53,7 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
         if verdict.passed:
             await workload.delete_items()
         else:
-            progress(
-                f"the items stay for whoever looks into it: table {scenario.traffic.table}, pk {workload.keys[0]} …"
-            )
+            progress(f"the items are kept for inspection: table {scenario.traffic.table}, pk {workload.keys[0]} …")
         return verdict
 
 
@@ -102,7 +100,9 @@ class _PowerSwitch:
         for number, storm in enumerate(self._storms, start=1):
             await asyncio.sleep(storm.pause)
             targets = ", ".join(f"{power_off.name} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
-            self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {targets}")
+            self._progress(
+                f"{number}/{len(self._storms)} after {storm.pause:.1f} s without faults, powering off: {targets}"
+            )
             async with asyncio.TaskGroup() as group:
                 for power_off in storm.power_offs:
                     group.create_task(self._power_cycle(power_off))

@@ -54,7 +54,7 @@ class RegionLoss:
         if not 0 < self.global_probes < self.probes:
             yield "the survivor's canaries did not probe both the regional and the global table"
         if self.noticed_seconds is None or self.noticed_seconds > expected.noticed_within:
-            yield f"{self.region} was shown as OK after more than {expected.noticed_within:g} s in the dark"
+            yield f"{self.region} was shown as OK after being down for more than {expected.noticed_within:g} s"
         if self.writes_failed:
             yield f"{self.writes_failed} writes to the global table failed"
         if self.converged_seconds is None or self.converged_seconds > expected.converged_within:

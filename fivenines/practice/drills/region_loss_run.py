@@ -80,7 +80,7 @@ def _find_target_region(name: str | None, environment: DrillEnvironment) -> Dril
     candidates = {"second": environment.others[0]} | {other.region: other for other in environment.others}
     if name not in candidates:
         raise DrillFailed(
-            f"the drill watches {environment.region}, and can darken: {', '.join(candidates)}; not '{name}'"
+            f"the drill watches {environment.region}, and can power off: {', '.join(candidates)}; not '{name}'"
         )
     return candidates[name]
 

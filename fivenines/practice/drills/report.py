@@ -41,7 +41,7 @@ def _format_region_loss(loss: RegionLoss) -> list[str]:
     rows = (
         (
             "survivor's probes",
-            f"{loss.probes} good while {loss.region} was dark, {loss.global_probes} on the global table",
+            f"{loss.probes} good while {loss.region} was down, {loss.global_probes} on the global table",
         ),
         ("outage shown", noticed),
         ("writes", f"{loss.writes} acknowledged, {loss.writes_failed} failed"),
@@ -61,7 +61,7 @@ def _format_durability(findings: Durability) -> list[str]:
     rows = (
         ("power-offs", f"{findings.power_offs}"),
         ("writes", writes),
-        ("keys read back", f"{findings.keys_read_back}, {len(findings.keys_not_read_back)} could not be"),
+        ("keys read back", f"{findings.keys_read_back}, {len(findings.keys_not_read_back)} unreadable"),
         ("lost", f"{len(findings.lost)}"),
         ("never written", f"{len(findings.never_written)}"),
         ("not linearizable", f"{len(findings.unlinearizable)}"),
@@ -89,7 +89,7 @@ def format_table(rows: Sequence[DrillRow], real_seconds: float | None = None) ->
     totals = f"{passed} passed, {len(rows) - passed - skipped} failed, {skipped} skipped"
     took = f"in {_format_minutes(sum(row.took for row in rows))}"
     if real_seconds is None:
-        return [*drawn, f"{totals}, {took}, waiting for calm included"]
+        return [*drawn, f"{totals}, {took}, including the wait for a quiet stack"]
     return [*drawn, f"{totals}, {took} of simulated time; it took {_format_minutes(real_seconds)}"]
 
 

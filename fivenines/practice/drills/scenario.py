@@ -182,11 +182,13 @@ class Scenario(Frozen):
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
         if (self.power_offs is None) != (self.traffic is None):
-            raise ValueError("random power-offs and traffic go together: one breaks, the other one proves")
+            raise ValueError(
+                "random power-offs and traffic go together: the traffic shows whether a power-off loses data"
+            )
         if self.power_offs is not None and (self.faults or self.lasts is None):
             raise ValueError("a scenario with random power-offs says how long it lasts, and has no other faults")
         if (self.expect.durable or self.expect.whole) and self.traffic is None:
-            raise ValueError("'durable' and 'whole' can be judged where there are random power-offs and traffic")
+            raise ValueError("'durable' and 'whole' need random power-offs and traffic")
         if self.figures and self.power_offs is not None:
             raise ValueError("'figures' need faults at fixed times, not random power-offs")
         if missing := self.expect.gate.keys() - {

@@ -268,20 +268,20 @@ def _canary_problems(scenario: Scenario, observed: DrillObservations) -> list[st
     """Report unmet expectations on untrusted canary hosts, missing data, mitigation and failed probes."""
     expect = scenario.expect
     missing = sorted(set(expect.recused) - set(observed.recused))
-    problems = [f"not reported as sick: {', '.join(missing)}"] if missing else []
+    problems = [f"not reported as untrusted: {', '.join(missing)}"] if missing else []
     if expect.blind_within is not None:
         problems += _deadline_problems(
-            _seconds_after_fault(observed, observed.blind_at), expect.blind_within, "told that it is blind"
+            _seconds_after_fault(observed, observed.blind_at), expect.blind_within, "reported missing data"
         )
     if expect.mitigated is not None:
         problems += _deadline_problems(
             _seconds_to_mitigation(scenario, observed),
             expect.mitigated.within,
-            f"well again by {expect.mitigated.hook}",
+            f"recovered through {expect.mitigated.hook}",
         )
     limit, failed = expect.failed_probes_at_most, observed.failed_probes
     if limit is not None and failed is None:
-        problems.append("nobody could say how many probes failed")
+        problems.append("the number of failed probes is unknown")
     elif limit is not None and failed is not None and failed > limit:
         problems.append(f"{failed} probes failed, at most {limit} expected")
     return problems
@@ -336,7 +336,7 @@ def incident_problems(
 def _closed_early_problems(took: float | None, minimum: float | None) -> list[str]:
     if took is None or minimum is None or took >= minimum:
         return []
-    return [f"told to be over after {took:.1f} s, while its fault was in force (expected: not before {minimum:g} s)"]
+    return [f"resolved after {took:.1f} s, while its fault was in force (expected: not before {minimum:g} s)"]
 
 
 def _deadline_problems(took: float | None, within: float, event: str) -> list[str]:

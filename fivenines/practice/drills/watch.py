@@ -108,10 +108,10 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
         if steady_since is not None and now - steady_since >= STEADY_SECONDS:
             return
         if now > deadline:
-            raise DrillFailed(f"the stack is not calm: {problem}")
+            raise DrillFailed(f"the stack is not quiet: {problem}")
         same_kind = problem and problem.partition(":")[0] == reported.partition(":")[0]
         if problem and problem != reported and (not same_kind or now - reported_at >= PROGRESS_INTERVAL_SECONDS):
-            progress(f"waiting for a calm stack: {problem}")
+            progress(f"waiting for a quiet stack: {problem}")
             reported, reported_at = problem, now
         await asyncio.sleep(POLL_SECONDS)
 
@@ -126,7 +126,7 @@ def _find_problem(alarm_engine: AlarmEngineApi) -> tuple[str | None, int]:
     if not status["ready"]:
         return f"{status['cells_answered']} of {status['cells_expected']} cells have answered", bad
     if status["state"] == "INSUFFICIENT_DATA":
-        return "no canary is heard", bad
+        return "no canary reports", bad
     silent = [target["target"] for target in status["targets"] if not target["up"]]
     recused = [entry["host"] for entry in status["recused"]]
     for label, names in (

@@ -84,7 +84,7 @@ def _fail_on_violation(verdict: Verdict, recorder: RunRecorder) -> Verdict:
     """Fail the drill if the store violated an invariant during it, whatever the alarm engine reported."""
     if not recorder.verdict.broken:
         return verdict
-    problem = f"the store has broken a promise: {recorder.verdict.broken[0]}"
+    problem = f"the store has violated an invariant: {recorder.verdict.broken[0]}"
     return replace(verdict, passed=False, reason=problem if verdict.passed else f"{verdict.reason}; {problem}")
 
 

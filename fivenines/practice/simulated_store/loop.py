@@ -102,7 +102,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         while timers and timers[0][2].callback is None:
             heappop(timers)
         if not timers:
-            raise DeadlockError(f"at {self._now:.3f} s nothing is due, and nobody else is there to wake anyone")
+            raise DeadlockError(f"at {self._now:.3f} s no timer is due and every task is waiting, which is a deadlock")
         self._now = max(self._now, timers[0][0])
 
     def call_soon_threadsafe(self, callback: Callable[..., object], *args: Any) -> _Handle:  # type: ignore[override]

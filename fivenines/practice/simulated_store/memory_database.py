@@ -136,7 +136,7 @@ class _Vfs(apsw.VFS):
         return pathname in self._database.directory.files
 
     def xDelete(self, filename: str, syncdir: bool) -> None:  # noqa: N802, ARG002 (SQLite's name)
-        raise apsw.IOError(f"{filename} is not SQLite's to delete")
+        raise apsw.IOError(f"SQLite may not delete {filename}")
 
     def xOpen(self, name: Any, flags: list[int]) -> Any:  # noqa: N802 (SQLite's name)
         if flags[0] & apsw.SQLITE_OPEN_MAIN_DB:
@@ -198,7 +198,7 @@ class _LogFile(LogLayer):
         try:
             self._database.keep_mark(mark)
         except OSError as error:
-            raise apsw.IOError(f"the log cannot begin anew: {error}") from error
+            raise apsw.IOError(f"the log cannot be restarted: {error}") from error
 
     def xSync(self, flags: int) -> None:  # noqa: N802, ARG002 (SQLite's name)
         self._database.step()

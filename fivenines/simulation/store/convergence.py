@@ -67,7 +67,7 @@ async def _find_archive_problem(world: World) -> str | None:
             if reference.lsn != group.replica.applied_lsn:
                 return f"{name} is applied up to {group.replica.applied_lsn} and archived up to {reference.lsn}"
             if reference.ordered() != node.items.rows(name, None)[0]:
-                return f"{name}: the archive makes other items than {node.name} holds"
+                return f"{name}: the archive gives other items than {node.name} holds"
     return None
 
 
@@ -123,6 +123,6 @@ def _find_data_difference(world: World, name: str, replicas: list[HostedGroup]) 
     try:
         rows = {group.node: world.nodes()[group.node].items.rows(name, None) for group in members}
     except CorruptItem as error:
-        return f"{name} still has damaged rows, which no scrub has mended: {error}"
+        return f"{name} still has damaged rows, which no scrub has repaired: {error}"
     first = next(iter(rows.values()))
     return f"{name} has different items: {rows}" if any(other != first for other in rows.values()) else None

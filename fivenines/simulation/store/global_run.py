@@ -116,7 +116,7 @@ class GlobalRun:
                 "replicated_conflict"
             )
             if self._region_of[op.client] != name and not served:
-                self._record_violation("other_regions_serve", f"only {name} is dark, and yet: {op}")
+                self._record_violation("other_regions_serve", f"only {name} is down, and yet: {op}")
 
     async def _run_fault_phase(self) -> None:
         """Run traffic while the planned faults hit every region and links between regions are cut."""

@@ -143,7 +143,7 @@ def test_instance_metadata_is_read_with_a_session_token(monkeypatch: pytest.Monk
     )
 
 
-@pytest.mark.parametrize(("profile", "why"), [(None, "neither environment"), ("gone", "gone")])
+@pytest.mark.parametrize(("profile", "why"), [(None, "none in the environment"), ("gone", "gone")])
 def test_missing_credentials_are_explained(profile: str | None, why: str) -> None:
     """Nothing anywhere; a profile that is not there."""
     with pytest.raises(NoCredentials, match=why):

@@ -189,7 +189,7 @@ async def test_a_table_that_was_not_there_is_refused():
     await archived_table(store, lambda n: 100.0 + n)
     with pytest.raises(NotArchived, match="no table"):
         await read_table(store, "orders", InlineWorker(), at=4.0)
-    with pytest.raises(NotArchived, match="it knows: orders"):
+    with pytest.raises(NotArchived, match="it has: orders"):
         await read_table(store, "sessions", InlineWorker(), at=None)
     with pytest.raises(NotArchived):
         await read_table(MemoryStore(), "orders", InlineWorker(), at=None)

@@ -95,7 +95,7 @@ def test_a_follower_moves_in_three_steps() -> None:
     move = Move("g", C.node, "az3-node-2")
     new = Member(move.target, "az3")
     peers = {B.node: HEALTHY, C.node: HEALTHY}
-    assert healing.decide(replace(situation((A, B, C), peers), move=move)) == Teach(new, "a node with less to carry")
+    assert healing.decide(replace(situation((A, B, C), peers), move=move)) == Teach(new, "another node has less load")
     peers |= {new.node: HEALTHY}
     action = healing.decide(replace(situation((A, B, C), peers, learners={new.node: new}), move=move))
     assert isinstance(action, Change)

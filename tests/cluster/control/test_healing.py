@@ -26,7 +26,7 @@ def test_a_healthy_group_is_left_alone() -> None:
 def test_a_leader_that_cannot_write_hands_over() -> None:
     """If no storage replica is healthy, it stays leader and still serves reads."""
     s = replace(situation((A, B, C), {B.node: SILENT, C.node: HEALTHY}), refuses=True)
-    assert healing.decide(s) == Yield(C.node, "the leader's disk takes nothing")
+    assert healing.decide(s) == Yield(C.node, "the leader cannot write to its disk")
     s = replace(situation((A, B, C), {B.node: SILENT, C.node: SILENT}), refuses=True)
     assert not isinstance(healing.decide(s), Yield)
 

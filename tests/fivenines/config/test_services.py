@@ -184,7 +184,7 @@ notify:
         ("services:\n  shop:\n", "my.yaml:2: services.shop: a service is a URL, or has checks"),
         ("services:\n  shop:\n    checks: []\n", "my.yaml:3: services.shop.checks: name at least one"),
         ("services:\n  shop:\n    zones: {az1: shop.example}\n    checks: https://a.example/\n", "my.yaml:3: services.shop.zones.az1: not an IP address: shop.example"),
-        ("services:\n  shop:\n    zones: {az1: 10.0.1.5, az2: [10.0.2.5, 10.0.1.5]}\n    checks: https://a.example/\n", "my.yaml:3: services.shop.zones: 10.0.1.5 stands here twice"),
+        ("services:\n  shop:\n    zones: {az1: 10.0.1.5, az2: [10.0.2.5, 10.0.1.5]}\n    checks: https://a.example/\n", "my.yaml:3: services.shop.zones: 10.0.1.5 is listed twice"),
         ("services:\n  shop:\n    objective: 99.9 %\n", "my.yaml:2: services.shop: there is nothing to monitor"),
         ("services:\n  carts:\n    dynamodb: https://db.example:70000\n", "my.yaml:3: services.carts.dynamodb: Port out of range"),
         ("services:\n  carts:\n    dynamodb: db.example\n", "my.yaml:3: services.carts.dynamodb: write the endpoint's address, such as https://"),

@@ -1,5 +1,5 @@
 name: archive-stall
-about: The archive takes nothing from az1's nodes. No customer notices for hours; a ticket says so within minutes, and nobody is woken.
+about: The archive accepts nothing from az1's nodes. No customer would notice for hours; a ticket opens within minutes, and nobody is paged.
 faults:
   - {at: 5s, for: 2m, kind: archive_stall, zone: az1}
 expect:

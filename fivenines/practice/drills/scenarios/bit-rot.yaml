@@ -1,5 +1,5 @@
 name: bit-rot
-about: Bits flip on the disk of one storage node. What is damaged is never served; reads and the scrub mend it, nobody is woken.
+about: Bits flip on the disk of one storage node. Damaged items are never served; reads and the scrub repair them, and nobody is paged.
 faults:
   - {at: 5s, for: 45s, kind: corrupt, node: az2-node-2}
 figures:

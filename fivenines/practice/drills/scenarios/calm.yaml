@@ -1,5 +1,5 @@
 name: calm
-about: Nothing is wrong for ten minutes. Nobody is woken.
+about: Nothing is wrong for ten minutes. Nobody is paged.
 lasts: 10m
 expect:
   incident: none

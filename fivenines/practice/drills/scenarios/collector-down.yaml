@@ -1,5 +1,5 @@
 name: collector-down
-about: The collector is down, the store is well. The alarm engine says that it sees nothing; canaries keep what they saw, and what comes late pages nobody.
+about: The collector is down while the store is healthy. The alarm engine reports that it has no data; canaries keep their results, and late results page nobody.
 faults:
   - {at: 5s, for: 30s, kind: collector_down}
 expect:

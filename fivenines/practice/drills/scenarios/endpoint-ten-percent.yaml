@@ -1,5 +1,5 @@
 name: endpoint-ten-percent
-about: A tenth of all requests to one endpoint fails. The evidence is a ticket within seconds; what it will have cost when someone can act makes it a page.
+about: A tenth of all requests to one endpoint fails. A ticket opens within seconds, and the projected cost to the error budget makes it a page.
 faults:
   - {at: 5s, for: 70s, kind: error, endpoint: dualstack, status: 503, probability: 0.1}
 expect:

@@ -1,5 +1,5 @@
 name: node-restart
-about: A storage node is restarted in good order, as at every deployment; it hands its leaderships over first. Nobody is woken.
+about: A storage node is restarted cleanly, as at every deployment; it hands its leaderships over first. Nobody is paged.
 faults:
   - {at: 5s, kind: restart, node: az2-node-2}
 expect:

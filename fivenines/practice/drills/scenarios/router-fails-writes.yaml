@@ -1,5 +1,5 @@
 name: router-fails-writes
-about: One router answers every write with 500 and every read well.
+about: One router answers every write with 500 and every read correctly.
 faults:
   - {at: 5s, for: 25s, kind: error, router: az1-router-2, status: 500, operation: write}
 expect:

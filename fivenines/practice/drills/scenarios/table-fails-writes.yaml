@@ -1,5 +1,5 @@
 name: table-fails-writes
-about: A third of one table's writes fail. No canary asks this table; its customers and its servers count them.
+about: A third of one table's writes fail. No canary probes this table; its customers and its servers count them.
 faults:
   - {at: 0s, for: 200s, kind: load, table: orders, key: busy, rate: 20}
   - {at: 5s, for: 80s, kind: error, zone: az1, table: orders, operation: write, status: 500, probability: 0.34}

@@ -1,5 +1,5 @@
 name: two-zones-dark
-about: Two of three zones lose their power, and their canaries with it. Nothing can be written; whoever is left to ask is believed.
+about: Two of three zones lose power, and their canaries with it. Nothing can be written; the remaining canaries' results are trusted.
 faults:
   - {at: 5s, for: 30s, kind: power_off, zone: az1}
   - {at: 5s, for: 30s, kind: power_off, zone: az3}

@@ -1,5 +1,5 @@
 name: zone-frozen
-about: All processes of a zone stand still. Connections open, and nothing is ever answered.
+about: All processes of a zone freeze. Connections open, but nothing is ever answered.
 faults:
   - {at: 5s, for: 25s, kind: pause, zone: az2}
 expect:

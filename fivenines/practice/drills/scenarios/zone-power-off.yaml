@@ -1,5 +1,5 @@
 name: zone-power-off
-about: The power of az1 goes; two zones remain.
+about: Zone az1 loses power; two zones remain.
 faults:
   - {at: 5s, for: 30s, kind: power_off, zone: az1}
 expect:

@@ -1,5 +1,5 @@
 name: zone-shifted-away
-about: The power of az1 goes for long; its routers are taken out of the DNS, customers go elsewhere, and they come back when the zone is well.
+about: Zone az1 loses power for a long time. Its routers are taken out of the DNS, so customers go elsewhere until the zone is healthy again.
 faults:
   - {at: 5s, for: 60s, kind: power_off, zone: az1}
 expect:

@@ -223,9 +223,9 @@ async def test_an_action_is_applied_once_followed_up_reverted_and_recorded_in_th
     await runner.cleanup()
     assert [verb for verb, _ in requests] == ["do", "check", "check", "undo"]
     assert [text.split(",")[0].split(" since")[0] for text in recorded] == [
-        "shift-zone is done",
-        "canaries see no failure any more",
-        "shift-zone is taken back: the incident is over and the check is well",
+        "shift-zone has run",
+        "canaries see no more failures",
+        "shift-zone is undone: the incident is over and the hook's check reports healthy",
     ]
     assert second.view()["actions"][0]["undone_at"] == 162.0
 

@@ -58,9 +58,8 @@ def test_the_finding_follows_the_decision_table(verdict: str, what: FailureBreak
 def test_the_message_includes_what_routers_report_about_failed_requests() -> None:
     """It gives the number of requests looked up and their outcomes, without uninformative ones."""
     assert describe_outcomes({"unknown": 4}) == ""
-    assert (
-        "of 3 failed requests that routers were asked about, 2 never arrived, 1 arrived and failed"
-        in describe_outcomes({"not_seen": 2, "seen_and_failed": 1, "unknown": 9})
+    assert "of 3 failed requests looked up at the routers, 2 never arrived, 1 arrived and failed" in describe_outcomes(
+        {"not_seen": 2, "seen_and_failed": 1, "unknown": 9}
     )
 
 

@@ -15,11 +15,11 @@ ACTION: dict[str, Any] = {
 @pytest.mark.parametrize(
     ("changes", "end"),
     [
-        ({}, "done, canaries well 3.5 s after it, taken back after 90 s"),
+        ({}, "done, canaries healthy 3.5 s after it, undone after 90 s"),
         ({"recovered_at": None, "undone_at": None}, "done"),
         ({"dry_run": True}, "dry run"),
         ({"error": "it hangs"}, "failed: it hangs"),
-        ({"done_at": None}, "begun; whether it was done is not known"),
+        ({"done_at": None}, "started; its outcome is unknown"),
     ],
 )
 def test_an_actions_outcome_is_printed_in_words(changes: dict[str, Any], end: str) -> None:

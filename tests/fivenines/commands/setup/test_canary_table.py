@@ -96,7 +96,7 @@ def test_a_store_that_is_not_reached_is_named_with_the_reason(tmp_path: Path) ->
     """Exit status 1, no traceback."""
     result = run(tmp_path, free_port(), table="canary")
     assert result.exit_code == 1
-    assert "carts/canary: 127.0.0.1 is not reached: connect_refused" in result.stderr
+    assert "carts/canary: cannot reach 127.0.0.1: connect_refused" in result.stderr
 
 
 def test_an_unknown_service_is_rejected_with_the_known_ones(tmp_path: Path) -> None:

@@ -78,7 +78,7 @@ def test_an_impossible_restore_is_explained(archive, command):
     for words, expected in [
         (("--table", "orders", "--at", "yesterday", *to), "write it like 2026-11-24T12:00:00Z"),
         (("--table", "orders", "--at", "2999-01-01T00:00:00Z", *to), "future"),
-        (("--table", "nothing", *to), "it knows: orders"),
+        (("--table", "nothing", *to), "it has: orders"),
         (("--table", "orders", "--as", "new", "--archive", archive), "--endpoint"),
         (("--table", "orders", "--as", "new", "--archive", "/nowhere", *to[4:]), "no folder"),
     ]:

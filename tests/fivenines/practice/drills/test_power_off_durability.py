@@ -79,7 +79,7 @@ def test_a_value_that_nobody_wrote_is_found_in_any_answer() -> None:
     """Strong or eventual reads, and writes that show what was there before: of nobody, refused, or from the future."""
     assert find_unwritten_values([A, B, GONE, read(None)]) == []
     assert find_unwritten_values([A, op("eventual_read", None, 5, 6, seen="x")]) == [
-        "k showed x to a eventual_read (never asked for)"
+        "k showed x to a eventual_read (never written)"
     ]
     assert len(find_unwritten_values([op("put", "r", 0, 1, "failed"), read("r")])) == 1
     assert len(find_unwritten_values([op("put_if", "r", 0, 1, "condition_false", seen="a"), A, read("r")])) == 1

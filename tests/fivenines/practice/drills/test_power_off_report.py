@@ -29,7 +29,7 @@ def test_a_series_ends_with_a_table() -> None:
     passed = evaluate_drill(power_off_scenario(), paged(), seed=7, durability=found())
     rows = [
         DrillRow("shaken", passed, passed.reason, 61.0),
-        DrillRow("calm", could_not_run(load_builtin("calm"), 7, "the stack is not calm: open: az1 fails"), "the stack is not calm", 90.0),
+        DrillRow("calm", could_not_run(load_builtin("calm"), 7, "the stack is not quiet: open: az1 fails"), "the stack is not quiet", 90.0),
         DrillRow("later", None, "version is not built yet", 0.0),
     ]  # fmt: skip
     drawn = format_table(rows)
@@ -39,7 +39,7 @@ def test_a_series_ends_with_a_table() -> None:
     assert "61.0 s" in drawn[1]
     assert drawn[2].startswith("FAIL  calm")
     assert drawn[3].startswith("skip  later")
-    assert drawn[4] == "1 passed, 1 failed, 1 skipped, in 2 min 31 s, waiting for calm included"
+    assert drawn[4] == "1 passed, 1 failed, 1 skipped, in 2 min 31 s, including the wait for a quiet stack"
 
 
 def test_of_all_drills_only_those_with_a_length_are_shortened() -> None:

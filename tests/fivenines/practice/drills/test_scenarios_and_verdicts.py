@@ -120,7 +120,7 @@ def test_a_host_that_should_have_become_untrusted_fails_the_drill() -> None:
     sick = scenario(
         "name: sick\nfaults: [{kind: canary_sick, canary: az1-canary-1}]\nexpect: {incident: none, recused: [az1-canary-1]}\n"
     )
-    assert "not reported as sick" in evaluate_drill(sick, seen(), seed=0).reason
+    assert "not reported as untrusted" in evaluate_drill(sick, seen(), seed=0).reason
     assert evaluate_drill(sick, seen(recused=("az1-canary-1",)), seed=0).passed
 
 
@@ -128,7 +128,7 @@ def test_a_drill_may_allow_no_failed_probe_and_unknown_is_not_none() -> None:
     """As many as are allowed pass; one more fails; when nobody could count them, that is said."""
     quiet = scenario("name: x\nexpect: {failed_probes_at_most: 2}")
     reasons = [evaluate_drill(quiet, replace(seen(), failed_probes=failed), seed=0).reason for failed in (2, 3, None)]
-    assert reasons == ["as expected", "3 probes failed, at most 2 expected", "nobody could say how many probes failed"]
+    assert reasons == ["as expected", "3 probes failed, at most 2 expected", "the number of failed probes is unknown"]
     assert evaluate_drill(quiet, replace(seen(), failed_probes=2), seed=0).to_json()["failed_probes"] == 2
     assert "failed_probes" not in evaluate_drill(scenario(), seen(incident(), pages=(page(),)), seed=0).to_json()
 
@@ -183,8 +183,8 @@ def test_an_engine_without_data_must_report_that_in_time() -> None:
     reasons = [evaluate_drill(down, replace(seen(), blind_at=at), seed=0).reason for at in (116.0, 130.0, None)]
     assert reasons == [
         "as expected",
-        "told that it is blind after 30.0 s, expected within 20 s",
-        "never told that it is blind",
+        "reported missing data after 30.0 s, expected within 20 s",
+        "never reported missing data",
     ]
 
 
@@ -245,7 +245,7 @@ def test_an_automatic_mitigation_must_have_helped_in_time() -> None:
     action = {"hook": "shift-zone", "dry_run": False, "recovered_at": 108.0}
     assert evaluate_drill(shifted, replace(seen(), actions=(action,)), seed=0).to_json()["mitigated_seconds"] == 8.0
     for wrong in (action | {"dry_run": True}, action | {"hook": "roll-back"}, action | {"recovered_at": None}):
-        assert "never well again" in evaluate_drill(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
+        assert "never recovered" in evaluate_drill(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
 
 
 def test_waiting_for_quiet_prints_an_open_incident_every_ten_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -253,7 +253,7 @@ def test_waiting_for_quiet_prints_an_open_incident_every_ten_seconds(monkeypatch
     looks, lines = itertools.count(), []
     monkeypatch.setattr(watch, "_find_problem", lambda _engine: (f"open: az1 fails {next(looks)} attempts", 0))
     loop = NetworkedLoop()
-    with patched_clocks(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not calm: open: az1 fails"):
+    with patched_clocks(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not quiet: open: az1 fails"):
         loop.run_until_complete(watch.wait_until_steady(None, None, lines.append))
     loop.close()
     assert len(lines) == watch.STEADY_TIMEOUT_SECONDS / 10 + 1
