@@ -105,7 +105,8 @@ class CollectorClient:
         if response.status == 410:
             raise FeedGap(_parse_oldest_cursor(body))
         if response.status not in (200, 204):
-            raise FeedUnavailable(f"HTTP {response.status}: {body[:200].decode(errors='replace')}")
+            excerpt = body[:200].decode(errors="replace")
+            raise FeedUnavailable(f"HTTP {response.status}: {excerpt}", status=response.status)
         return body
 
 
@@ -122,7 +123,7 @@ def _decode_body(path: str, decode: Callable[[bytes], T], body: bytes) -> T:
     try:
         return decode(body)
     except (WireError, msgspec.DecodeError, ValueError) as error:
-        raise FeedUnavailable(f"{path} is not what the contract says: {error}") from error
+        raise FeedUnavailable(f"{path} gave an invalid response: {error}") from error
 
 
 def _parse_oldest_cursor(body: bytes) -> int:

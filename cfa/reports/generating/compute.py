@@ -15,6 +15,7 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
+from http import HTTPStatus
 
 import numpy as np
 from msgspec import structs
@@ -105,7 +106,7 @@ async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, st
         try:
             by_location = await ledger.totals("locations", start, end)
         except FeedUnavailable as error:
-            if not str(error).startswith("HTTP 400"):  # an older collector does not know this kind
+            if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this kind
                 raise
         else:
             bins.locations.add(by_location)

@@ -3,12 +3,12 @@
 import asyncio
 import csv
 import io
-import json
 import time
 from dataclasses import replace
 
 import aiohttp
 import pytest
+from aiohttp import web
 from rich.console import Console
 
 from cfa.api import by_location
@@ -31,7 +31,7 @@ from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.api.running_engine import collector, engine
 from tests.cfa.process_support import config_for, get
-from tests.cfa.shell_world import eventually, running
+from tests.cfa.shell_world import eventually, running, serving
 from tests.collector import samples
 from tests.dashboards.console.page_support import text_of
 from tests.ports import free_port
@@ -180,18 +180,32 @@ def test_a_report_of_one_location_has_no_table_of_locations():
     assert "By location" not in render(report) + render_mail_body(report, "")[0]
 
 
+async def report_without_locations(status):
+    """Compute a report over HTTP, from a collector that rejects the query for locations with this status."""
+
+    async def totals(request):
+        if request.query["kind"] == "locations":
+            return web.json_response({"error": "kind"}, status=status)
+        has_rows = int(request.query["start"]) <= DAY.start < int(request.query["end"])
+        rows = [row("az1", "shop", DAY.start, 5)] if has_rows else []
+        return web.Response(body=sum_rows(request.query["kind"], rows).encode())
+
+    async def nothing(_request):
+        return web.json_response([])
+
+    collector = web.Application()
+    collector.router.add_get("/v1/totals", totals)
+    collector.router.add_get("/v1/exclusions", nothing)
+    collector.router.add_get("/v1/unobserved", nothing)
+    async with serving(collector) as url, open_collectors(CfaConfig(collector=url)) as ledgers:
+        return await compute_report(CfaConfig(), DAY, ledgers, (), DAY.end + 1000)
+
+
 async def test_an_older_collector_still_gives_a_report():
-    class OlderLedger:
-        async def totals(self, kind, start, end):
-            if kind == "locations":
-                raise FeedUnavailable(f"HTTP 400: {json.dumps({'error': 'kind'})}")
-            return sum_rows(kind, [row("az1", "shop", DAY.start, 5)] if start <= DAY.start < end else [])
-
-        async def excluded_times(self):
-            return []
-
-        async def unobserved(self, start, end):
-            return []
-
-    report = await compute_report(CfaConfig(), DAY, OlderLedger(), (), DAY.end + 1000)
+    report = await report_without_locations(status=400)
     assert (report.totals[0].n, report.summaries[-1].p99_ms, report.locations) == (5, 20, ())
+
+
+async def test_a_failing_collector_is_not_taken_for_an_older_one():
+    with pytest.raises(FeedUnavailable, match="HTTP 503"):
+        await report_without_locations(status=503)
