@@ -51,7 +51,7 @@ class Admitter:
             self._meters, self._swept_at = {}, self._hub.time()
 
     def refusal(self, meter: Meter) -> Throttled | None:
-        """Why a request may not begin; None when it may."""
+        """Return the reason to reject a request, or None if it may begin."""
         for index, allowance in meter.allowances.items():
             now = self._hub.time()
             admitted = allowance.admits(now)

@@ -34,16 +34,16 @@ class Allowance:
 
     @property
     def cause(self) -> Cause:
-        """Why it throttles. An on-demand table that can still grow lacks partitions."""
+        """The cause of throttling. An on-demand table that can still grow lacks partitions."""
         return self.limit.cause if self._grant.rate >= self.limit.most else Cause.KEY_RANGE
 
     @property
     def _exhausted(self) -> bool:
-        """Whether the table was at its limit. Its level includes up to a second of use that is not reported yet."""
+        """True if the table was at its limit. Its level includes up to a second of use that is not reported yet."""
         return self._grant.level < 2 * RENEW_SECONDS * self._grant.rate
 
     def admits(self, at: float) -> bool:
-        """Whether a request may begin."""
+        """Return True if a request may begin."""
         if at >= self._expires_at:
             self._expire(self._expires_at)
         if at - self._granted_at > HOLD_SECONDS:

@@ -49,7 +49,7 @@ class Budget:
         self._used += units
 
     def is_as_new(self, at: float) -> bool:
-        """Whether nothing is lost by forgetting it."""
+        """Return True if the budget equals a new one, so that it can be forgotten."""
         self._grow(at)
         full = self._level + (at - self._at - GRANT_SECONDS) * self._rate >= self._rate * self._limit.burst_seconds
         return full and self._rate == self._limit.initial and not self._raises

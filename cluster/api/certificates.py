@@ -36,7 +36,7 @@ _SLACK = timedelta(minutes=5)
 
 @dataclass(frozen=True, slots=True)
 class Paths:
-    """Where the files are. ``authority`` is what clients must trust (PEM)."""
+    """The paths of the certificate files. ``authority`` is the PEM file that clients must trust."""
 
     directory: Path
 
@@ -177,7 +177,7 @@ def _same_key(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) ->
 def _is_good(
     chain: Path, key_path: Path, signer: Authority, names: Iterable[x509.GeneralName], now: datetime, *, expired: bool
 ) -> bool:
-    """Whether the pair can be kept: belongs together, is signed by ``signer`` for ``names``, and is (not) expired."""
+    """Return True if the pair can be kept: it matches, is signed by ``signer`` for ``names``, and has the intended expiry."""
     try:
         certificate, key = _load(chain, key_path)
         certificate.verify_directly_issued_by(signer.certificate)

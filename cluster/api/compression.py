@@ -37,7 +37,7 @@ def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
 
 
 def accepts_gzip(headers: Mapping[str, str]) -> bool:
-    """Whether a request's Accept-Encoding allows gzip."""
+    """Return True if a request's Accept-Encoding allows gzip."""
     codings = (part.partition(";") for part in headers.get("accept-encoding", "").lower().split(","))
     allowed = {name.strip(): not _REFUSED.fullmatch(weight) for name, _, weight in codings}
     return allowed.get("gzip", allowed.get("*", False))

@@ -38,7 +38,7 @@ _NAMES = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """What a client may do."""
+    """The limits that apply to a client."""
 
     connections: int = 1024
     header_bytes: int = 32 * 1024
@@ -79,7 +79,7 @@ class Response:
 
 
 class Site(Protocol):
-    """Who answers."""
+    """The application that serves a connection's requests."""
 
     def answer(self, request: Request) -> Awaitable[Response]:
         """The answer; never raises."""
@@ -177,7 +177,7 @@ class Connection(asyncio.Protocol):
 
     @property
     def busy(self) -> bool:
-        """Whether a request is being served."""
+        """True while a request is being served."""
         return self._task is not None or self._begun is not None
 
     # --- the transport's calls ------------------------------------------------------------------------------------------
@@ -273,7 +273,7 @@ class Connection(asyncio.Protocol):
             self._transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
 
     def _announced_bytes(self) -> int:
-        """How large the body will be; a chunked one may become as large as is allowed."""
+        """Return the body's declared size, or the maximum for a chunked body."""
         if "transfer-encoding" in self._headers:
             return self._max_body_bytes
         length = self._headers.get("content-length", "0")
@@ -334,7 +334,7 @@ class Connection(asyncio.Protocol):
         self._owner.loop.call_soon(self._told, answer)
 
     def _told(self, answer: bytes | None) -> None:
-        """What came of the request that was begun without a task."""
+        """Handle the result of a request that was begun without a task."""
         request, self._begun = self._begun, None
         if request is None:
             return  # it was told before

@@ -33,7 +33,7 @@ class Deadlines:
         self._late.discard(task)
 
     def ran_out(self, task: "asyncio.Task[object]") -> bool:
-        """Whether a cancellation that ``task`` has caught was ours only; then it is taken back."""
+        """Return True, and withdraw the cancellation, if this deadline alone cancelled ``task``."""
         return task in self._late and task.uncancel() <= 0
 
     def _look(self, loop: asyncio.AbstractEventLoop) -> None:

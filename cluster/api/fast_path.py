@@ -81,7 +81,7 @@ class FastPath:
             self._begin_put(request, table, asked.item, now, then)
 
     def _read(self, request: Request, now: float) -> _Get | _Put | None:
-        """What is asked for, by whom it may be, if it is simple."""
+        """Parse and authorize the request, if it is simple enough for the fast path."""
         headers, body = request.headers, request.body
         decode = _DECODERS.get(headers.get("x-amz-target", ""))
         usual = headers.get("content-type") == _JSON and request.target == "/" and request.method == "POST"
@@ -160,7 +160,7 @@ class FastPath:
         )  # fmt: skip
 
     def _common(self) -> bytes:
-        """What all answers of one second begin with."""
+        """Return the first bytes that all responses of one second share."""
         second = int(time.time())
         if self._head[0] != second:
             date = time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(second))
@@ -184,7 +184,7 @@ class _UnderWay(msgspec.Struct):
     started: float
 
     def read(self, came: ReadAnswer | StoreError | None) -> None:
-        """What came of a read."""
+        """Handle the result of a read."""
         if isinstance(came, ReadAnswer):
             body = b"{}" if came.item is None else _encode({"Item": came.item})
             self._then(self._fast_path.good(self, body, came.via))
@@ -192,7 +192,7 @@ class _UnderWay(msgspec.Struct):
             self._otherwise(came)
 
     def written(self, came: Via | StoreError | None) -> None:
-        """What came of a put."""
+        """Handle the result of a put."""
         if isinstance(came, Via):
             self._then(self._fast_path.good(self, b"{}", came))
         else:

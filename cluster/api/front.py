@@ -147,7 +147,7 @@ class Front:
         return self._response(200, generate_latest(self.metrics.registry), Via(), kind=CONTENT_TYPE_LATEST)
 
     def _seen_page(self, ids: list[str]) -> Response:
-        """What became of requests; whoever asks knows their ids, and nobody guesses those."""
+        """Report the outcomes of requests. Only a caller that knows their ids can ask, and ids cannot be guessed."""
         now = self._now()
         if len(ids) > IDS_MAX or not self._seen.admits(now):
             self.metrics.refused("requests_asked_too_much")
@@ -290,7 +290,7 @@ class Front:
         return self._faults.wall_clock(self._router)
 
     def _version(self) -> str:
-        """What this router says that it runs."""
+        """Return the version that this router reports."""
         return self._faults.version_of(self._router) or self.metrics.own_version
 
     # --- answers --------------------------------------------------------------------------------------------------------

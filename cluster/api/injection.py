@@ -1,4 +1,7 @@
-"""What the front asks of the installed faults (shell: a healthy store asks the machine's clock). The zone process answers; :class:`NoFaults` is a healthy store."""
+"""The front end's interface to the installed faults (shell).
+
+The zone process implements it; :class:`NoFaults` is a healthy store, which reads the machine's clock.
+"""
 
 import time
 from typing import Protocol
@@ -20,7 +23,7 @@ class FrontFaults(Protocol):
         ...
 
     def metrics_muted(self, component: str) -> bool:
-        """Whether the component's metrics page does not answer."""
+        """Return True if the component's metrics page is muted."""
         ...
 
     def wall_clock(self, component: str) -> float:
@@ -29,7 +32,7 @@ class FrontFaults(Protocol):
 
     @property
     def quiet(self) -> bool:
-        """Whether no fault is installed: nothing but the clock needs to be asked then."""
+        """True if no fault is installed, so that only the clock needs to be read."""
         ...
 
 

@@ -1,4 +1,4 @@
-"""What a router counts (shell: it writes into a Prometheus registry). Names as in docs/reference/metrics.md."""
+"""A router's Prometheus metrics (shell). Their names are those of docs/reference/metrics.md."""
 
 from collections.abc import Iterable
 

@@ -1,4 +1,4 @@
-"""Which requests a router has seen, for those who ask a moment later what became of theirs (pure).
+"""A router's record of recent requests, so that their outcomes can be looked up (pure).
 
 Requests under way, the last good ones, and (kept apart, so that many good ones do not push them out) the last that failed, were
 refused or were slow. A request is known by the id that we gave it and by the one that its client did (``amz-sdk-invocation-id``).
@@ -67,14 +67,14 @@ class SeenRequests:
         del self._under_way[request_id]
 
     def admits(self, now: float) -> bool:
-        """Whether one more question may be asked in this second; counts it."""
+        """Count a lookup, and return True if it is within this second's limit."""
         if int(now) != self._second:
             self._second, self._asked = int(now), 0
         self._asked += 1
         return self._asked <= ASKED_PER_SECOND
 
     def find(self, ids: Iterable[str], now: float) -> Remembered:
-        """What is known about these ids, at most :data:`IDS_MAX`; a client's id may stand for several attempts."""
+        """Look up at most :data:`IDS_MAX` ids. A client's id may stand for several attempts."""
         wanted = set(itertools.islice(ids, IDS_MAX))
         ours = {int(text, 16): text for text in wanted if len(text) == 52 and _is_hex(text)}
         going = ((i, client, at, 0, "", now - at) for i, (client, at) in self._under_way.items())

@@ -30,7 +30,7 @@ _Form = tuple[float, Any, Any]
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What an Authorization header says."""
+    """The contents of an Authorization header."""
 
     access_key_id: str
     date: str
@@ -175,7 +175,7 @@ class Keyring:
         return key
 
     def verify(self, headers: Mapping[str, str], body: bytes, at: float) -> Claim:
-        """Whose request it is, if ``headers`` and ``body`` are what was signed, at ``at``; raises ApiError.
+        """Return the signer if ``headers`` and ``body`` match the signature at ``at``; raise ApiError otherwise.
 
         The claim may be that of an earlier request of the same client, day and signed headers.
         """

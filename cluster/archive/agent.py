@@ -35,12 +35,12 @@ class Source(Protocol):
 
     @property
     def place(self) -> Place:
-        """Whose entries it holds."""
+        """The partition whose entries it holds."""
         ...
 
     @property
     def leads(self) -> bool:
-        """Whether it leads its group now."""
+        """True if it leads its group now."""
         ...
 
     @property
@@ -63,7 +63,7 @@ class Source(Protocol):
 
 
 class Counts(Protocol):
-    """Where the agent counts."""
+    """The counters of the agent's metrics."""
 
     def segment_archived(self) -> None:
         """This replica archived a segment."""

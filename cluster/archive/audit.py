@@ -16,7 +16,10 @@ from cluster.storage.worker import Worker
 
 @dataclass(slots=True)
 class GroupAudit:
-    """What one group's folder holds, and what is wrong with it. Times: UTC seconds, None when nothing in it has a time."""
+    """The contents and the problems of one group's folder.
+
+    Times are UTC seconds, or None if nothing in it has a time.
+    """
 
     group: str
     table: str = ""
@@ -57,7 +60,7 @@ async def archived_groups(store: ObjectStore) -> tuple[str, ...]:
 
 
 async def summarize(store: ObjectStore, group: str) -> GroupAudit:
-    """What is there, by the manifests alone; an object without one counts as a finding."""
+    """Summarize the folder from its manifests alone. An object without one counts as a finding."""
     found = await take_inventory(store, group)
     audit = GroupAudit(group, snapshots=len(found.snapshots))
     for first in found.segments:

@@ -1,4 +1,4 @@
-"""How much log waits to be archived: of a group, since when, and where its next segment ends; of a node, and when it sheds writes (pure).
+"""The log that waits to be archived: a group's backlog and next segment, and a node's budget and write shedding (pure).
 
 A silent stall of the archive becomes an outage hours later; shedding says so in time, and in words, instead of a full disk.
 """
@@ -52,7 +52,7 @@ class Backlog:
             self.size -= self.noted.popleft().size
 
     def cut(self, position: int, committed: int, between: Between, limits: Limits) -> tuple[int, bool]:
-        """Where the segment after ``position`` ends, and whether it is as full as it may be.
+        """Return the end of the segment after ``position``, and whether that segment is full.
 
         A full one ends with a round, so that no entry is looked at for it, unless a single round is more than it may have.
         """
@@ -80,7 +80,7 @@ class Backlog:
 
     @property
     def oldest_at(self) -> float | None:
-        """When the oldest unarchived entry was first seen; None when there is none."""
+        """The time at which the oldest unarchived entry was first seen, or None if there is none."""
         return self.noted[0].at if self.noted else None
 
 
@@ -109,12 +109,12 @@ SPENT_REASON = "the write-ahead log's budget is spent, because the log cannot be
 
 
 def sheds(spent: float) -> bool:
-    """Whether writes are to be refused; ``spent``: a share of the log's budget."""
+    """Return True if writes must be rejected. ``spent`` is the used share of the log's budget."""
     return spent >= SHED_RATIO
 
 
 def kept_entries(spent: float) -> int:
-    """How many entries per group are kept for followers: a convenience that ends where the budget is wanted."""
+    """Return the number of entries per group to keep for followers. They are given up when the budget gets tight."""
     if spent >= _KEEP_NONE_RATIO:
         return 0
     return KEEP_ENTRIES // 10 if spent >= _KEEP_LESS_RATIO else KEEP_ENTRIES

@@ -44,7 +44,7 @@ class Chain:
         return self.position or 0
 
     def view(self, *, leads: bool, first: int, committed: int, between: Between) -> View:
-        """What :func:`cluster.archive.decision.decide` looks at."""
+        """Return the input of :func:`cluster.archive.decision.decide`."""
         position = self.position or 0
         end, full = self.backlog.cut(position, committed, between, self.limits)
         if self.ceiling is not None and position + 1 < self.ceiling <= end:

@@ -1,4 +1,4 @@
-"""What may be wrong with an archived object, each by its name (pure)."""
+"""The kinds of damage that an archived object can have (pure)."""
 
 from typing import ClassVar
 

@@ -1,4 +1,4 @@
-"""What a replica's archive agent does next (pure).
+"""Decide the next step of a replica's archive agent (pure).
 
 All replicas run it. The leader seals; a follower takes over when the leader has not for three times as long; each replica that
 finds a segment archived compares it with its own log before that log may be truncated (Elhemali et al., USENIX ATC 2022, §5.2).
@@ -18,7 +18,7 @@ LOOK_SHARE = 0.5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """When a segment is sealed: with so many entries or bytes, or when its oldest entry is so old."""
+    """The limits at which a segment is sealed: its entries, its bytes, or the age of its oldest entry."""
 
     seal_seconds: float = 10.0
     seal_bytes: int = 4 * 1024 * 1024

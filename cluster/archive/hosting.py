@@ -26,7 +26,7 @@ Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Archive:
-    """What a node is given to archive with. ``worker``: for encoding and checking; ``wall``: UTC seconds."""
+    """A node's dependencies for archiving. ``worker`` encodes and checks, and ``wall`` gives UTC seconds."""
 
     store: ObjectStore
     worker: Worker
@@ -43,7 +43,7 @@ class Hosted(Protocol):
     replica: Replica
 
     def leads(self) -> bool:
-        """Whether it leads its group now."""
+        """Return True if it leads its group now."""
         ...
 
 
@@ -132,7 +132,7 @@ class NodeArchive:
         return [HostedSource(hosted, self._rows) for hosted in self._groups.values()]
 
     def has_all(self, group: Hosted) -> bool:
-        """Whether everything that the group has committed is archived."""
+        """Return True if everything that the group has committed is archived."""
         return self._agent.archived_lsn(group.name) >= group.replica.commit_lsn
 
     def may_forget(self, group: str, durable: int) -> int:
@@ -146,12 +146,12 @@ class NodeArchive:
 
     @property
     def is_tight(self) -> bool:
-        """Whether so much of it is spent that everything goes which may go."""
+        """True if so much of the budget is spent that every entry that can be dropped is."""
         return backlog.kept_entries(self.spent) < backlog.KEEP_ENTRIES
 
     @property
     def sheds(self) -> bool:
-        """Whether writes are to be refused because the archive does not take the log."""
+        """True if writes must be rejected because the log cannot be archived."""
         return backlog.sheds(self.spent)
 
     def views(self) -> Iterable[ArchiveView]:

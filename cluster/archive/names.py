@@ -78,7 +78,7 @@ class Inventory:
         return self.segments[index] if index < len(self.segments) else None
 
     def beyond_hole(self, position: int) -> int | None:
-        """Where the chain goes on when nobody can archive the entry after ``position``: with a snapshot over the hole.
+        """Find the snapshot at which the chain continues if no replica can archive the entry after ``position``.
 
         The LSN after which the chain goes on, or None when no snapshot bridges the hole.
         """

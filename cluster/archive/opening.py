@@ -1,4 +1,4 @@
-"""Which object store the configuration, or an address on the command line, means (shell)."""
+"""Open the object store that the configuration or a command-line address names (shell)."""
 
 from pathlib import Path
 from urllib.parse import urlsplit

@@ -17,13 +17,13 @@ from cluster.storage.records import changes_of, item_checksum
 
 @dataclass(frozen=True, slots=True)
 class Until:
-    """Where a rebuild ends: with the entry ``lsn``, or before the first change that was made after ``at`` (UTC seconds); or both."""
+    """The end of a rebuild: the entry ``lsn``, the last change up to ``at`` (UTC seconds), or whichever comes first."""
 
     lsn: int | None = None
     at: float | None = None
 
     def covers(self, entry: Entry) -> bool:
-        """Whether ``entry`` still belongs to it."""
+        """Return True if ``entry`` is still part of the rebuild."""
         if self.lsn is not None and entry.lsn > self.lsn:
             return False
         made_at = changed_at(entry) if self.at is not None else None

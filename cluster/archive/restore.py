@@ -30,7 +30,7 @@ class Restored:
 
     @property
     def count(self) -> int:
-        """How many items."""
+        """The number of items."""
         return sum(len(reference.items()) for reference in self.references)
 
     def items(self) -> list[Item]:

@@ -24,7 +24,7 @@ MAX_SEGMENT_ENTRIES = 10_000
 
 
 class Place(msgspec.Struct, frozen=True, kw_only=True):
-    """Whose entries they are: a partition ``[start, end)`` of a table."""
+    """The owner of some entries: a partition ``[start, end)`` of a table."""
 
     table: str
     partition: str
@@ -33,7 +33,7 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
     end: int
 
     def holds(self, position: int) -> bool:
-        """Whether a position of the ring belongs to the partition."""
+        """Return True if a position of the ring belongs to the partition."""
         return self.start <= position < self.end or position == self.end == RING_END
 
 
@@ -55,7 +55,9 @@ class Segment(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Manifest(msgspec.Struct, frozen=True, kw_only=True):
-    """What is in an object. ``first_at`` and ``last_at``: UTC seconds of its earliest and latest change, if it has any.
+    """A description of an object.
+
+    ``first_at`` and ``last_at`` are the UTC seconds of its first and last change, if any.
 
     ``last_at`` of a snapshot is the latest change that is in it or was before it. ``members``: of the last change of membership inside.
     """
@@ -141,7 +143,7 @@ def span_of(data: bytes) -> tuple[int, int]:
 
 
 def is_made_of(data: bytes, place: Place, entries: Sequence[Entry]) -> bool:
-    """Whether ``data`` is to the byte what a replica makes of these entries of its own log: then nothing needs to be decoded.
+    """Return True if ``data`` equals the encoding of these local entries, in which case it need not be decoded.
 
     False says little: the same entries may stand under different ballots.
     """
@@ -180,7 +182,7 @@ def _decode(data: bytes, group: str) -> Segment:
 
 
 def manifest(segment: Segment, data: bytes) -> Manifest:
-    """What ``data``, which holds ``segment``, is described by."""
+    """Return the manifest for ``data``, which holds ``segment``."""
     earliest, latest = records.times_of(segment.entries) or (None, None)
     members = [entry.members for entry in segment.entries if entry.members is not None]
     return Manifest(
@@ -211,7 +213,7 @@ def decode_manifest(data: bytes, *, key: str) -> Manifest:
 
 
 def compare(segment: Segment, local: Iterable[Entry], *, key: str) -> int:
-    """How many of ``local`` were compared; raises :class:`Mismatch` at the first that differs from the archive.
+    """Return the number of ``local`` entries compared; raise :class:`Mismatch` at the first that differs from the archive.
 
     Ballots are not compared: after a change of leader the same chosen entry may stand under different ballots on two replicas.
     What was chosen - payload and members - is one and the same everywhere, or the replicas have diverged.

@@ -74,7 +74,7 @@ def _check(place: Place, rows: Sequence[Row]) -> None:
 
 
 def manifest(snapshot: Snapshot, data: bytes) -> Manifest:
-    """What ``data``, which holds ``snapshot``, is described by."""
+    """Return the manifest for ``data``, which holds ``snapshot``."""
     return Manifest(
         kind="snapshot",
         **msgspec.structs.asdict(snapshot.place),

@@ -1,4 +1,4 @@
-"""What the archive asks of an object store (pure)."""
+"""The interface that the archive needs from an object store (pure)."""
 
 from typing import Protocol
 

@@ -63,7 +63,7 @@ class TimingConfig(Frozen):
 
 
 class ArchiveConfig(Frozen):
-    """Where committed log entries are kept for ever, how soon they get there, and what a node does meanwhile."""
+    """The archive of committed log entries: its location, its timing, and a node's budget while it is unavailable."""
 
     store: Literal["directory", "s3", "off"] = Field(
         "directory", description="Where the log is archived. With off, there is no point-in-time restore."
@@ -97,7 +97,7 @@ class ArchiveConfig(Frozen):
 
 
 class HealingConfig(Frozen):
-    """How soon a replication group replaces what it has lost."""
+    """The delays before a replication group replaces a lost member."""
 
     dead_after_seconds: float = Field(
         3.0,
@@ -115,7 +115,7 @@ class HealingConfig(Frozen):
 
 
 class ScrubConfig(Frozen):
-    """How often the replicas of a group, and its archive, are compared row by row, and a node's pages are looked at."""
+    """The intervals at which a group's replicas and archive are compared, and a node's pages are checked."""
 
     every_seconds: float = Field(60.0, gt=0, description="The time between two scrubs of a group.")
     reference_every: int = Field(
@@ -129,7 +129,7 @@ class ScrubConfig(Frozen):
 
 
 class SplitConfig(Frozen):
-    """When a partition is split in two."""
+    """The conditions under which a partition is split in two."""
 
     enabled: bool = Field(
         default=True, description="If false, no new split begins. The first split rules out a downgrade to format 3."

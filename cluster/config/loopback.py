@@ -1,4 +1,4 @@
-"""Whether this host has all of 127.0.0.0/8 (Linux) or only 127.0.0.1 (macOS), and the topology that follows (shell)."""
+"""Detect whether this host has all of 127.0.0.0/8 (Linux) or only 127.0.0.1 (macOS), and choose the topology (shell)."""
 
 import contextlib
 import socket

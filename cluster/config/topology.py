@@ -56,7 +56,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """What one zone process runs and where it listens."""
+    """The components and addresses of one zone process."""
 
     name: str
     routers: tuple[Router, ...]

@@ -1,1 +1,1 @@
-"""What the store's components say to each other."""
+"""The messages and interfaces between the store's components."""

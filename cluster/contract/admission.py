@@ -14,7 +14,7 @@ Access = Literal["Read", "Write"]
 
 
 class Cause(StrEnum):
-    """Which kind of limit was exceeded."""
+    """The kind of limit that was exceeded."""
 
     PROVISIONED = "ProvisionedThroughputExceeded"
     KEY_RANGE = "KeyRangeThroughputExceeded"

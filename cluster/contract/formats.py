@@ -1,4 +1,4 @@
-"""Which format the zones of a region read and write, so that old and new versions work side by side (pure).
+"""Agree on the format that a region's zones read and write, so that old and new versions work side by side (pure).
 
 A deployment has two steps. First every zone learns to read the new format, and can still go back. The region begins to write it only
 when a feature needs it, and only when every zone reads it.
@@ -26,7 +26,10 @@ class ZoneBehind(StoreError):
 
 
 class Formats:
-    """What one zone knows. ``mark`` makes durable that its files have a newer format; ``announce`` tells another zone so."""
+    """One zone's view of the formats.
+
+    ``mark`` records a newer format durably, and ``announce`` reports it to another zone.
+    """
 
     def __init__(
         self,
@@ -53,7 +56,7 @@ class Formats:
         return True
 
     def older_reads(self, body: object) -> bool:
-        """Whether a zone that is behind may get this message."""
+        """Return True if a zone with an older version can read this message."""
         return self.writes < NEWEST and (body is None or type(body).__name__ in _OLDEST_MESSAGES)
 
     def require(self, feature: str) -> None:

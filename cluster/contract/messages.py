@@ -1,4 +1,4 @@
-"""What routers, storage nodes and MemDS nodes say to each other (pure).
+"""The messages between routers, storage nodes and MemDS nodes (pure).
 
 A *tell* is one-way and may be lost; an *ask* has one answer or a failure of the transport. Items travel as the bytes that
 are stored, so that only the router decodes them.
@@ -46,7 +46,7 @@ class RoutesChanged(Said, frozen=True):
 
 
 class TableNow(Said, frozen=True):
-    """What MemDS knows of a table."""
+    """The current state of a table in MemDS."""
 
     name: str
     table: Table | None
@@ -172,12 +172,12 @@ class ReadIndex(Said, frozen=True):
 
     @property
     def strong(self) -> bool:
-        """Whether only the leader may answer."""
+        """True if only the leader may answer."""
         return self.wanted.strong
 
 
 class WhatIndexes(Said, frozen=True):
-    """Which indexes a replica has complete. Answered by :class:`IndexesAre`."""
+    """A request for the indexes that a replica has completed. Answered by :class:`IndexesAre`."""
 
     group: str
 
@@ -216,7 +216,9 @@ class HostReplica(Said, frozen=True):
 
 
 class WhatDigest(Said, frozen=True):
-    """What your items of ``group`` are as of the marker at ``lsn``; ``anew``: take the digest now, the log ends there.
+    """A request for the digest of ``group`` at the marker ``lsn``.
+
+    With ``anew``, the log ends there and it is taken now.
 
     Answered by :class:`DigestIs`.
     """
@@ -249,7 +251,7 @@ class WhatCommitted(Said, frozen=True):
 
 
 class CommittedIs(Said, frozen=True):
-    """How far the leader's log is committed."""
+    """The position up to which the leader's log is committed."""
 
     committed: Committed
 
@@ -396,7 +398,10 @@ class DigestIs(Said, frozen=True):
 
 
 class Print(msgspec.Struct, frozen=True, array_like=True):
-    """What tells whether two rows are the same, without their bodies; ``sound``: it matches its checksum and is in its place."""
+    """A fingerprint to compare rows without their bodies.
+
+    ``sound``: the row matches its checksum and is in its place.
+    """
 
     hash: int
     partition_key: bytes
@@ -582,7 +587,7 @@ class GlobalSteps(Said, frozen=True):
 
 
 class GlobalResults(Said, frozen=True):
-    """What came of each step."""
+    """The result of each step."""
 
     results: Results
 

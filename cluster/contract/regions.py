@@ -1,4 +1,4 @@
-"""What regions ask each other about the items of a global table (pure).
+"""The requests between regions about the items of a global table (pure).
 
 They name a table and keys, never a partition: each region partitions the table by itself.
 """
@@ -49,7 +49,7 @@ class Copy(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def sound(self) -> bool:
-        """Whether the body is the one that the stamp was made for."""
+        """True if the body is the one that the stamp was made for."""
         return self.stamp.checksum == zlib.crc32(self.body or b"")
 
 
@@ -96,7 +96,7 @@ Step = Merge | Shipped | Compare | Peek | Prepare | Accept
 
 
 class Result(msgspec.Struct, frozen=True, array_like=True):
-    """What came of a step. ``version``: the highest ballot seen, or the answer to :class:`Compare`."""
+    """The result of a step. ``version`` is the highest ballot seen, or the answer to :class:`Compare`."""
 
     ok: bool = True
     version: Version = Version()

@@ -42,7 +42,7 @@ class Partition(msgspec.Struct, frozen=True):
     zones: tuple[str, ...] = ()
 
     def holds(self, position: int) -> bool:
-        """Whether a position of the ring belongs to it. The last partition includes its end."""
+        """Return True if a position of the ring belongs to the partition. The last partition includes its end."""
         return self.start <= position < self.end or position == self.end == WHOLE_RING[1]
 
 
@@ -89,7 +89,7 @@ class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
 
 
 class Replication(msgspec.Struct, frozen=True):
-    """Where a global table is stored. ``regions`` includes ``region``, which is this one, and the witness."""
+    """The regions of a global table. ``regions`` includes ``region``, which is this one, and the witness."""
 
     region: str
     regions: tuple[str, ...]
@@ -208,14 +208,14 @@ class IndexRange(msgspec.Struct, frozen=True, kw_only=True):
     whole: bool = False
 
     def after(self, key: bytes) -> "IndexRange":
-        """What is left to read after ``key``."""
+        """Return the range that remains to be read after ``key``."""
         if self.forward:
             return msgspec.structs.replace(self, lower=key + b"\x00")
         return msgspec.structs.replace(self, upper=key)
 
 
 class Via(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Who answered: the storage node and the partition (for ``x-replica`` and ``x-partition``); None when nobody was reached."""
+    """The storage node and partition that responded, for ``x-replica`` and ``x-partition``; None if none was reached."""
 
     node: str | None = None
     partition: str | None = None
@@ -260,7 +260,10 @@ class TransactionAnswer(msgspec.Struct, frozen=True):
 
 
 class ErrorKind(StrEnum):
-    """Why the back could not answer; ``cluster.model.errors`` maps each to status, DynamoDB error and whose fault it is."""
+    """The reason why the back end could not answer.
+
+    ``cluster.model.errors`` maps each to a status, an error and an outcome.
+    """
 
     NO_LEADER = "no_leader"
     TIMEOUT = "timeout"
@@ -289,7 +292,7 @@ class StoreError(Exception):
 
 
 class Store(Protocol):
-    """What a router offers to the API in front of it."""
+    """The interface that a router offers to the API in front of it."""
 
     async def table(self, name: str) -> Table | None:
         """The table, or None."""

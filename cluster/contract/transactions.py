@@ -29,7 +29,10 @@ class Vote(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Reason(msgspec.Struct, frozen=True, array_like=True):
-    """Why an action cancels its transaction, with DynamoDB's code. ``item``: as stored, when a condition was false on it."""
+    """An action's reason to cancel its transaction, with DynamoDB's code.
+
+    ``item`` is the stored item if a condition failed.
+    """
 
     code: str
     message: str = ""

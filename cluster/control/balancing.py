@@ -1,4 +1,4 @@
-"""Which replicas and leaders move next (pure).
+"""Choose the replicas and leaders to move next (pure).
 
 New partitions are spread when they are placed. Healing, splits and deleted tables make the load uneven again. autoadmin names moves
 only while every group is whole, and each group's leader carries its move out (``healing``). A node or a group takes part in one move at

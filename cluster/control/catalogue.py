@@ -54,7 +54,7 @@ def catalogue_table(config: ClusterConfig) -> Table:
 
 
 def item_key(table_name: str) -> ItemKey:
-    """Where a table's item is in the catalogue."""
+    """Return the key of a table's item in the catalogue."""
     return ItemKey(table_name.encode())
 
 
@@ -138,7 +138,7 @@ def evaluate(
     tables: Callable[[], Sequence[Table]],
     at: float,
 ) -> WriteResult:
-    """What a creation, a deletion or a change makes of a table's item; raises :class:`StoreError`.
+    """Apply a creation, a deletion or a change to a table's item; raise :class:`StoreError` if it is not allowed.
 
     A new table that says only how many partitions it wants gets them on nodes of ``fleet``, beside those of ``tables``. ``table`` is the
     catalogue's. ``at``: UTC seconds.

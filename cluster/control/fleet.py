@@ -32,7 +32,7 @@ class _Seen:
 
 
 class Fleet:
-    """What has been reported, and what follows from it. Times are monotonic seconds of whoever keeps it."""
+    """The nodes' reports, and the health that follows from them. Times are the owner's monotonic seconds."""
 
     def __init__(self) -> None:
         self._seen: dict[str, _Seen] = {}

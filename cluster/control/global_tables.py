@@ -1,4 +1,4 @@
-"""Which tables the configuration makes global, and what such a table does not allow (pure)."""
+"""The configuration of global tables, and the operations that they do not allow (pure)."""
 
 from collections.abc import Iterable
 
@@ -7,7 +7,7 @@ from cluster.contract.store import ErrorKind, Replication, StoreError, Table
 
 
 def configured(config: ClusterConfig, name: str) -> Replication | None:
-    """How the configuration replicates a table; None if it does not, or not to this region."""
+    """Return a table's configured replication, or None if it is not replicated to this region."""
     table = next((table for table in config.tables if table.name == name), None)
     if table is None or table.global_mode is None or config.region not in config.regions_of(table):
         return None
@@ -21,7 +21,7 @@ def visible(config: ClusterConfig, table: Table | None) -> Table | None:
 
 
 def is_replicated(config: ClusterConfig, table: Table | None) -> bool:
-    """Whether the table is global, in the way that the configuration says."""
+    """Return True if the table is global in the configured way."""
     return table is not None and table.replication is not None and table.replication == configured(config, table.name)
 
 

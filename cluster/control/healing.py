@@ -1,4 +1,4 @@
-"""What the leader of a replication group does about members that are gone: a log replica in seconds, a rebuilt one in minutes (pure).
+"""Decide how a leader replaces lost members: with a log replica in seconds, and a rebuilt one in minutes (pure).
 
 DynamoDB (Elhemali et al., USENIX ATC 2022, §3, §5): when a storage replica is unhealthy, the leader adds a log replica, which needs only
 the recent log; the storage replica, items and all, is rebuilt afterwards. One change at a time; the order of the rules is below.
@@ -18,7 +18,7 @@ CAUGHT_UP_ENTRIES = 64
 
 
 class GroupState(StrEnum):
-    """How whole a group is (the label ``state`` of ``store_groups_by_state``)."""
+    """The health of a group (the label ``state`` of ``store_groups_by_state``)."""
 
     HEALTHY = "healthy"
     DEGRADED = "degraded"
@@ -53,7 +53,7 @@ class Move:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Patience:
-    """How long a leader waits, in seconds."""
+    """The times that a leader waits before it replaces a member, in seconds."""
 
     dead_after_seconds: float = 3.0
     """A member that is silent so long is replaced: longer than an election, so that a new leader has heard everybody."""
@@ -115,7 +115,7 @@ def _gone(peer: PeerHealth, patience: Patience) -> bool:
 
 
 def state(health: Health, fleet: Mapping[str, FleetNode], patience: Patience) -> GroupState:
-    """How whole the group is."""
+    """Return the health of the group."""
     gone = set(bad(health, fleet, patience))
     well = [member for member in health.members if member.node not in gone]
     if len(well) < COPIES:
@@ -189,7 +189,7 @@ def _about_learners(s: Situation, gone: list[str]) -> Action | None:
 
 
 def _lacking(learner: Member, well: Sequence[Member]) -> bool:
-    """Whether the group lacks what the learner is to become: a log; or items, in a zone that has none."""
+    """Return True if the group needs the learner: as a log, or as a storage replica in a zone without one."""
     if learner.log_only:
         return len(well) < COPIES
     items = _with_items(well)
@@ -197,7 +197,7 @@ def _lacking(learner: Member, well: Sequence[Member]) -> bool:
 
 
 def _moving(s: Situation, target: str) -> bool:
-    """Whether autoadmin wants the group's replica to move to ``target``."""
+    """Return True if autoadmin wants the group's replica to move to ``target``."""
     return s.move is not None and s.move.target == target
 
 
@@ -288,7 +288,7 @@ def _rebuilt(s: Situation, learning: Sequence[Member]) -> Action | None:
 
 
 def _for_good(s: Situation, gone: list[str]) -> bool:
-    """Whether a member will not be back by itself: its past is lost, or it has been silent for very long; or none is left to wait for."""
+    """Return True if a member will not come back: its data is lost, it has long been silent, or none is left to wait for."""
     if len(s.health.members) < COPIES:
         return True
     peers = s.health.peers

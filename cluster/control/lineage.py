@@ -1,4 +1,4 @@
-"""How a table's partitions descend from each other, and the three changes of the catalogue that a split makes (pure).
+"""The ancestry of a table's partitions, and the three changes that a split makes to the catalogue (pure).
 
 Partition ``1`` splits into ``1a`` and ``1b``. The children are unrouted while they copy, and the parent afterwards, until it is dropped.
 """

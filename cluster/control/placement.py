@@ -1,4 +1,4 @@
-"""Where the replicas of new partitions go (pure)."""
+"""Place the replicas of new partitions (pure)."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -18,7 +18,7 @@ def cuts(count: int) -> list[tuple[int, int]]:
 
 @dataclass(frozen=True, slots=True)
 class _Load:
-    """What nodes and zones carry: replicas and leaderships by node, and by zone the partitions that prefer to be led there."""
+    """The load of nodes and zones: replicas and leaderships by node, and preferred leaders by zone."""
 
     held: Counter[str]
     led: Counter[str]

@@ -1,4 +1,4 @@
-"""Whether a split would help a partition, and where to cut it (pure).
+"""Decide whether a split would help a partition, and where to cut it (pure).
 
 DynamoDB cuts where the observed keys say, and splits neither for a single hot item nor for keys that are used in sequence (Elhemali
 et al., USENIX ATC 2022, §4.4).
@@ -23,14 +23,14 @@ _GOLDEN = (5**0.5 - 1) / 2
 
 
 class Cause(StrEnum):
-    """Why a split is considered."""
+    """The reason to consider a split."""
 
     CONSUMPTION = "consumption"
     SIZE = "size"
 
 
 class NoSplit(StrEnum):
-    """Why a hot or large partition stays whole."""
+    """The reason why a hot or large partition is not split."""
 
     SINGLE_KEY = "single_key"
     SEQUENTIAL = "sequential"

@@ -1,4 +1,4 @@
-"""What the region's DNS server answers (pure).
+"""Build the responses of the region's DNS server (pure).
 
 Every endpoint's name has one address per router, dead or alive: telling them apart is the client's (and the canary's) business.
 Only a router that somebody has *withdrawn* is in no endpoint's answer; its own name still has its address.
@@ -28,7 +28,7 @@ _SRV_PREFIX = dns.name.Name((b"_https", b"_tcp"))
 
 
 class DnsFault(StrEnum):
-    """How an answer can be broken."""
+    """The ways in which a fault can break a response."""
 
     EMPTY = "empty"
     SERVFAIL = "servfail"
@@ -61,7 +61,7 @@ class Directory:
         return self.endpoints.get(name)
 
     def exists(self, name: dns.name.Name) -> bool:
-        """Whether there is something at or below ``name``."""
+        """Return True if there is a record at or below ``name``."""
         return name in self.existing
 
 

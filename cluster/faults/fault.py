@@ -49,7 +49,7 @@ class RolePlace(BaseModel):
     role: Literal["router", "node", "memds", "canary"] | None = None
 
     def covers(self, component: str) -> bool:
-        """Whether ``component`` (``az1-router-1``) is meant."""
+        """Return True if it matches ``component``, such as ``az1-router-1``."""
         zone, role, _ = component.rsplit("-", 2)
         return self.zone in (None, zone) and self.role in (None, role)
 
@@ -94,7 +94,7 @@ class Fault(BaseModel):
 
     @property
     def is_regional(self) -> bool:
-        """Whether it strikes a whole region."""
+        """True if the fault affects a whole region."""
         return "region" in places_of(self.kind) and not (self.zone or self.node or self.router)
 
     def as_told(self) -> dict[str, Any]:
@@ -198,14 +198,14 @@ def check(fault: Fault) -> None:
 
 
 def matches(place: str | RolePlace | None, component: str) -> bool:
-    """Whether a network fault's ``from`` or ``to`` means ``component``."""
+    """Return True if a network fault's ``from`` or ``to`` matches ``component``."""
     if isinstance(place, RolePlace):
         return place.covers(component)
     return place == component
 
 
 def concerns_path(fault: Fault, sender: str, receiver: str) -> bool:
-    """Whether a network fault touches a message from ``sender`` to ``receiver`` (both directions unless ``one_way``)."""
+    """Return True if a network fault affects a message from ``sender`` to ``receiver`` (both ways unless ``one_way``)."""
     if matches(fault.source, sender) and matches(fault.target, receiver):
         return True
     return not fault.one_way and matches(fault.source, receiver) and matches(fault.target, sender)

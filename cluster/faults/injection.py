@@ -55,7 +55,7 @@ class FaultSet:
         self._dice = {place: dice for place, dice in self._dice.items() if place[0] in kept}
 
     def _happens(self, fault: Fault, where: str) -> bool:
-        """Whether a fault with a probability strikes this time.
+        """Return True if a fault with a probability applies this time.
 
         A fault with a seed draws from it for each place by itself: what other places do in between changes nothing, so that
         two runs draw the same sequences.
@@ -70,7 +70,7 @@ class FaultSet:
         return dice.random() < fault.probability
 
     def concerns(self, fault: Fault, component: str) -> bool:
-        """Whether ``fault`` names ``component``, or its zone."""
+        """Return True if ``fault`` names ``component`` or its zone."""
         return component in (fault.node, fault.router) or (
             fault.zone is not None and fault.zone == self._zone_of.get(component)
         )
@@ -116,7 +116,7 @@ class FaultSet:
         return None
 
     def metrics_muted(self, component: str) -> bool:
-        """Whether the component's metrics page does not answer."""
+        """Return True if the component's metrics page is muted."""
         return any(True for _ in self._of(FaultKind.MUTE_METRICS, component))
 
     def wall_clock(self, component: str) -> float:
@@ -128,43 +128,43 @@ class FaultSet:
     # --- the node's and its disk's questions ----------------------------------------------------------------------------
 
     def node_fails(self, node: str, operation: str, table: str) -> bool:
-        """Whether the storage node answers this with an internal error."""
+        """Return True if the storage node must answer this with an internal error."""
         faults = self._by_kind.get(FaultKind.ERROR)
         if not faults:
             return False
         return any(fault.node == node and self._strikes(fault, node, operation, table) for fault in faults)
 
     def replica_down(self, node: str, table: str, partition: str) -> bool:
-        """Whether the node's replica of this partition, if it has one, neither hears nor says anything."""
+        """Return True if the node's replica of this partition must neither send nor receive."""
         if self.quiet:
             return False
         return any((f.table, f.partition) == (table, partition) for f in self._of(FaultKind.REPLICA_DOWN, node))
 
     def fsync_factor(self, component: str) -> float:
-        """How many times as long an fsync takes."""
+        """Return the factor by which an fsync is slowed down."""
         if self.quiet:
             return 1.0
         return max((fault.factor or 1.0 for fault in self._of(FaultKind.SLOW_DISK, component)), default=1.0)
 
     def disk_full(self, component: str) -> bool:
-        """Whether the component's disk has no space left."""
+        """Return True if the component's disk is full."""
         return not self.quiet and any(True for _ in self._of(FaultKind.DISK_FULL, component))
 
     def archive_stalled(self, node: str) -> bool:
-        """Whether the archive takes nothing from the node and gives it nothing."""
+        """Return True if the node can neither write to the archive nor read from it."""
         return not self.quiet and any(True for _ in self._of(FaultKind.ARCHIVE_STALL, node))
 
     # --- the transport's questions --------------------------------------------------------------------------------------
 
     def severed(self, sender: str, receiver: str) -> bool:
-        """Whether a partition lies on the path."""
+        """Return True if a network partition cuts the path."""
         faults = self._by_kind.get(FaultKind.PARTITION)
         if not faults:
             return False
         return any(concerns_path(fault, sender, receiver) for fault in faults)
 
     def fate(self, sender: str, receiver: str) -> Fate:
-        """What happens to one message."""
+        """Return the loss or delay that the faults cause for one message."""
         if not self._by_kind:
             return _UNHARMED
         dropped = any(

@@ -109,7 +109,7 @@ class Proposer:
 
 
 def own_write(proposed: list[Version], writes: tuple[Version, ...]) -> Version | None:
-    """Which of a request's earlier proposals is among an item's writes; raises :class:`StoreError` if it may be forgotten."""
+    """Find the request's earlier proposal among an item's writes; raise :class:`StoreError` if it may have been forgotten."""
     own = next((ballot for ballot in proposed if ballot in writes), None)
     if own is None and proposed and len(writes) == REMEMBERED_WRITES and proposed[0] < writes[0]:
         raise StoreError(ErrorKind.TIMEOUT, "other regions overtook the write; whether it was made is unknown")

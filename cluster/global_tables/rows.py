@@ -34,7 +34,7 @@ def lock_of(place: Position) -> ItemKey:
 
 
 def value_at(get: Get, place: Position, kind: type[T]) -> T | None:
-    """What a system row holds."""
+    """Return the value of a system row."""
     body = get(place[0], ItemKey(b"", place[2]))
     return None if body is None else decode(body, type=kind)
 

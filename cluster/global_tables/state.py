@@ -1,4 +1,4 @@
-"""What a region knows of one item of a global table, and how writes and steps change it (pure)."""
+"""A region's state of one item of a global table, and how writes and steps change it (pure)."""
 
 import msgspec
 from msgspec.structs import replace

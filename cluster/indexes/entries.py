@@ -1,4 +1,4 @@
-"""What an item contributes to a secondary index (pure)."""
+"""Derive an item's entries in a secondary index (pure)."""
 
 from math import ceil
 from typing import NamedTuple

@@ -31,7 +31,7 @@ def collection_prefix(index: Index, item: Item) -> bytes:
 
 
 def ring_prefix(position: int) -> bytes:
-    """Where the keys of a hash begin. Nine bytes also hold the end of the ring, 2⁶⁴."""
+    """Return the first bytes of the keys with this hash. Nine bytes also hold the end of the ring, 2⁶⁴."""
     return position.to_bytes(9, "big")
 
 

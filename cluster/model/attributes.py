@@ -35,7 +35,7 @@ def _list(value: Any) -> list[Any]:
 
 
 def json_kind(value: Any) -> str:
-    """What DynamoDB calls a JSON value of the wrong type."""
+    """Return DynamoDB's name for a JSON value of the wrong type."""
     if isinstance(value, bool):
         return "TRUE_VALUE" if value else "FALSE_VALUE"
     if isinstance(value, int | float):
@@ -235,7 +235,7 @@ def check_index_keys(table: Table, written: Item) -> None:
 
 
 def index_key_problem(index: Index, item: Item) -> Invalid | None:
-    """What is wrong with those of the index's key attributes that the item has."""
+    """Return the problem, if any, with the index's key attributes that the item has."""
     for keys, limit in ((index.hash_keys, MAX_PARTITION_KEY_BYTES), (index.range_keys, MAX_SORT_KEY_BYTES)):
         for key in keys:
             if (value := item.get(key.name)) is None:

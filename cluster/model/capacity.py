@@ -1,4 +1,4 @@
-"""How large an item is and what a request consumes (pure).
+"""Compute the size of an item and the capacity that a request consumes (pure).
 
 Sizes after the developer guide: names and values; a number is 1 + one byte per two digits; a list or map 3 + 1 per element.
 """

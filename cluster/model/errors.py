@@ -12,7 +12,7 @@ from cluster.contract.store import ErrorKind
 
 
 class Outcome(StrEnum):
-    """What came of a request, as counted in ``store_requests_total``."""
+    """The outcome of a request, as counted in ``store_requests_total``."""
 
     SUCCESS = "success"
     SERVER_FAULT = "server_fault"
@@ -22,7 +22,7 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Meaning:
-    """How one error is told: ``type`` is the body's ``__type``; ``message`` is what is said when nothing more is known."""
+    """The response for one kind of error. ``type`` is the body's ``__type``, and ``message`` is the default text."""
 
     type: str
     status: int

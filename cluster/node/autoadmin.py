@@ -54,7 +54,7 @@ class Autoadmin:
         self._new = asyncio.Event()
 
     def leads(self) -> bool:
-        """Whether this is autoadmin now."""
+        """Return True if this node is autoadmin now."""
         group = self._groups.get(catalogue.GROUP)
         return group is not None and group.leads()
 
@@ -96,7 +96,7 @@ class Autoadmin:
                     self._hub.tell(self._node, node, now)
 
     def _next_moves(self, fleet: Mapping[str, FleetNode], at: float) -> list[Move]:
-        """What is to move now, decided anew every few seconds."""
+        """Return the moves to make now, which are recomputed every few seconds."""
         if at - self._balanced_at >= BALANCE_SECONDS:
             before, self._moves, self._balanced_at = self._moves, [], at
             with contextlib.suppress(CorruptItem):  # the scrub meets it as well, and has it mended

@@ -45,7 +45,7 @@ def offer(items: ItemTable, parent: HostedGroup, child: Partition, progress: Cop
 
 
 def tail(parent: HostedGroup, lsn: int) -> tuple[Bodies, int]:
-    """What the entries after ``lsn`` wrote, and the LSN of the last one taken."""
+    """Return the writes of the entries after ``lsn``, and the LSN of the last entry included."""
     bodies: Bodies = {}
     size = 0
     for entry in parent.replica.entries(lsn + 1, lsn + TAIL_ENTRIES):

@@ -30,7 +30,7 @@ FIVE_YEARS_SECONDS = 5 * 365.25 * 86_400
 
 
 def expires_at(item: Item, attribute: str, at: float) -> float:
-    """When an item expires. Never, unless the attribute is a number that is at most five years in the past."""
+    """Return an item's expiry time. It has none unless the attribute is a number at most five years in the past."""
     expiry = float(item.get(attribute, {}).get("N", math.inf))
     return expiry if expiry >= at - FIVE_YEARS_SECONDS else math.inf
 

@@ -1,4 +1,4 @@
-"""What a storage node does for the groups that it leads, and shows of it: heal them, and say who belongs to them (shell).
+"""Heal the groups that a storage node leads, announce their members, and export the metrics of both (shell).
 
 The decisions are ``cluster.control.healing``'s. One task at a time for each group; the members are changed through the group's own log.
 """
@@ -42,7 +42,7 @@ HEALED_SECONDS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 15, 20, 30, 60, 120, 300, 600)
 
 
 class HealingMetrics(Collector):
-    """What the node shows of it, in its registry."""
+    """The node's metrics about healing."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         self._states: dict[str, tuple[GroupState, float]] = {}
@@ -64,7 +64,7 @@ class HealingMetrics(Collector):
         registry.register(self)
 
     def state_is(self, group: str, state: GroupState, degraded_seconds: float) -> None:
-        """How whole a led group is now, and for how long it has had too few logs."""
+        """Record a led group's health, and how long it has had too few logs."""
         self._states[group] = (state, degraded_seconds)
 
     def forget(self, group: str) -> None:
@@ -86,7 +86,7 @@ class HealingMetrics(Collector):
 
 @dataclass(slots=True)
 class _Memory:
-    """What is known of one led group from look to look. Times are the node's monotonic seconds."""
+    """The state of one led group between two rounds. Times are the node's monotonic seconds."""
 
     learning: dict[str, Member] = field(default_factory=dict)
     lacking_since: float | None = None

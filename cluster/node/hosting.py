@@ -118,7 +118,7 @@ class Replicas:
             self._watch.opened(hosted, recovered)
 
     def _recovered(self, group: str) -> tuple[Recovered | None, bool]:
-        """What the replica remembers, and whether it has lost something."""
+        """Return the replica's recovered state, and whether it has lost data."""
         log, items = self._logs.pop(group, None), self._node.items
         applied, config = items.applied(group), items.config(group)
         if log is None:
@@ -181,7 +181,7 @@ class Replicas:
             self.drop(order.group)
 
     def catalogue_is(self, members: tuple[str, ...], config_lsn: int) -> None:
-        """Who belongs to the catalogue's group: a replica that was removed while it was away is not kept for ever."""
+        """Note the members of the catalogue's group, so that a replica that was removed while it was away is dropped."""
         known = self.groups.get(catalogue.GROUP)
         if known is None or self._node.name in (*members, *known.partition.replicas):
             return
@@ -235,7 +235,7 @@ class Replicas:
                 self.drop(known.name)
 
     def _is_removed(self, known: HostedGroup, config_lsn: int) -> bool:
-        """Whether members as of ``config_lsn`` that this node is not among are the last word.
+        """Return True if the members as of ``config_lsn``, which exclude this node, are the latest.
 
         Not for a replica that knows of a later change; nor, as of the change that it was hosted with, for one that is still to be taught.
         """

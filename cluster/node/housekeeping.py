@@ -1,4 +1,4 @@
-"""What a storage node does now and then: commit its items, make them durable, forget log entries that nobody needs (shell)."""
+"""A storage node's periodic work: commit its items, make them durable, and drop unneeded log entries (shell)."""
 
 import asyncio
 import logging
@@ -86,7 +86,7 @@ class Housekeeping:
         return max(0, durable - backlog.KEEP_ENTRIES)
 
     def _worth_compacting(self, forgettable: int) -> bool:
-        """When the log has grown; and when much of its budget is spent, as soon as anything can go (the archive takes it again)."""
+        """Return True if the log has grown, or if its budget is tight and some of it has been archived."""
         if self._log.size > max(COMPACT_BYTES, 2 * self._compacted_size):
             return True
         return self._archive is not None and self._archive.is_tight and forgettable > self._forgotten

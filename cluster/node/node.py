@@ -237,7 +237,7 @@ class StorageNode:
         self.keeping.condemn(reason)
 
     def sheds_writes(self) -> bool:
-        """Whether the log's budget is nearly spent, because the archive does not take it."""
+        """Return True if the log's budget is nearly spent, because the log cannot be archived."""
         return self.archive is not None and self.archive.sheds
 
     def wall_clock(self) -> float:

@@ -1,4 +1,4 @@
-"""What the replicas of one node have to say to other nodes, gathered so that it leaves in few messages (shell)."""
+"""Batch the messages from one node's replicas to other nodes (shell)."""
 
 from collections import defaultdict
 
@@ -31,7 +31,7 @@ class Outgoing:
         self._now[to].append((group, message))
 
     def hurry(self) -> None:
-        """What waits for company has waited long enough."""
+        """Stop waiting for more messages, and send those that are queued."""
         for to, later in self._later.items():
             if later:
                 self._now[to] += later.items()

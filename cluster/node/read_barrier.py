@@ -40,7 +40,7 @@ class ReadBarrier:
         """What a read has waited for in vain. No other read waits until the replica applies it, or follows a new leader."""
 
     def holds(self, group: HostedGroup, body: Body) -> bool:
-        """Whether ``body`` is an eventual read that could miss an acknowledged write, and should :meth:`wait`."""
+        """Return True if ``body`` is an eventual read that could miss an acknowledged write, and should :meth:`wait`."""
         replica = group.replica
         if not isinstance(body, ReadItem | ReadRange | ReadPage | ReadIndex) or body.strong:
             return False

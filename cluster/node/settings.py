@@ -1,4 +1,4 @@
-"""What a storage node is given once (pure)."""
+"""The fixed settings of a storage node (pure)."""
 
 import dataclasses
 
@@ -11,7 +11,7 @@ from cluster.scrub.schedule import ScrubSettings
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class NodeSettings:
-    """What a node is given once."""
+    """The fixed settings of a node."""
 
     name: str
     zone: str

@@ -125,7 +125,7 @@ class SplitPlanner:
 
 
 def _may_split(group: HostedGroup) -> bool:
-    """Whether it is a routed partition of an ordinary table that serves, and has no split planned."""
+    """Return True for a serving, routed partition of an ordinary table that has no split planned."""
     table, own = group.table, group.partition.id
     routed = any(partition.id == own for partition in table.partitions) and not lineage.planned(table, own)
     return routed and group.name != catalogue.GROUP and not group.stopped and group.cutover.is_open()

@@ -175,7 +175,7 @@ class Splitter:
 
 
 def _has_caught_up(parent: HostedGroup, question: WhatToCopy) -> bool:
-    """Whether one more step would complete the child's copy."""
+    """Return True if one more step would complete the child's copy."""
     progress, replica = question.progress, parent.replica
     if progress is None or progress.after is not None or progress.lsn + 1 < replica.first_lsn:
         return False

@@ -1,1 +1,1 @@
-"""What connects regions: gateways, the shipping of writes, and the scrub over regions."""
+"""The links between regions: gateways, the shipping of writes, and the scrub across regions."""

@@ -35,7 +35,7 @@ class Comparison:
 
     @property
     def clean(self) -> bool:
-        """Whether everything was compared, and only writes in flight differ."""
+        """True if everything was compared, and only writes in flight differ."""
         return self.problem is None and not self.mismatches
 
 

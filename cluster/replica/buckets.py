@@ -23,7 +23,7 @@ class Bucket:
     at: float = 0.0
 
     def admits(self, at: float) -> bool:
-        """Whether a request may begin now."""
+        """Return True if a request may begin now."""
         capacity = self.rate * self.burst_seconds
         if self.level is None:
             self.level = capacity
@@ -33,7 +33,7 @@ class Bucket:
         return self.level > 0
 
     def take(self, units: float) -> None:
-        """What an admitted request has cost."""
+        """Charge the cost of an admitted request."""
         if self.level is not None:
             self.level -= units
 
@@ -52,7 +52,7 @@ class ReserveBucket:
     at: float | None = None
 
     def admits(self, at: float) -> bool:
-        """Whether a request may begin now."""
+        """Return True if a request may begin now."""
         gained = math.inf if self.at is None else (at - self.at) * self.rate
         refill = min(gained, self.rate - self.level)
         self.reserve = min(RESERVE_SECONDS * self.rate, max(0.0, self.reserve - 2 * refill) + gained - refill)

@@ -1,4 +1,4 @@
-"""How a customer's write, plain or transactional, becomes changes in the log (shell)."""
+"""Turn a customer's write, plain or transactional, into changes in the log (shell)."""
 
 from collections.abc import Sequence
 from functools import partial

@@ -15,7 +15,7 @@ POLL_SECONDS = 0.005
 
 
 class Stage(Enum):
-    """Where a partition is in its life, as far as one replica knows."""
+    """The stage of a partition's life cycle, as far as one replica knows."""
 
     FILLING = auto()
     SERVING = auto()
@@ -67,11 +67,14 @@ class Cutover:
             return True  # the row's body says nothing
 
     def is_open(self) -> bool:
-        """Whether requests may pass now."""
+        """Return True if requests may pass now."""
         return self.stage() is Stage.SERVING
 
     async def redirect(self, until: float, *, strong: bool) -> NotLeader | Refused | None:
-        """Where a request should go instead; None: it may pass. It waits for a switch ``until`` then, on the loop's clock."""
+        """Return a request's redirection, or None if it may pass.
+
+        It waits for a switch up to ``until``, on the loop's clock.
+        """
         group, loop = self._group, asyncio.get_running_loop()
         while (stage := self.stage()) in (Stage.FILLING, Stage.SEALING) and loop.time() < until:
             if group.kept is not ITEMS or (strong and not group.leads()):

@@ -148,7 +148,7 @@ class HostedGroup:
         self.replica.hold_items(hold=True)
 
     def silent_seconds(self) -> float:
-        """How long it has heard no leader of its group."""
+        """Return the time since the replica last heard from a leader of its group."""
         return self._clock() - self._heard_at
 
     def _decided(self, effect: Decision) -> None:
@@ -194,19 +194,22 @@ class HostedGroup:
         )
 
     def leads(self) -> bool:
-        """Whether this replica may answer for the group now: it leads, its lease is valid, nothing older is open."""
+        """Return True if this replica may answer for the group now: it leads, its lease is valid, and no older entry is open."""
         return not self.stopped and self.replica.may_serve_strong_read(self._clock())
 
     def serves(self) -> bool:
-        """Whether it leads a partition that takes requests: not a split's child that still copies, nor its sealed parent."""
+        """Return True if it leads a partition that takes requests: neither a split's child that still copies, nor its sealed parent."""
         return self.leads() and self.cutover.is_open()
 
     def holds_lease(self) -> bool:
-        """Whether this replica leads under a valid lease (it may still be catching up with what earlier leaders committed)."""
+        """Return True if this replica leads under a valid lease.
+
+        It may still be catching up with earlier leaders' commits.
+        """
         return not self.stopped and self.replica.holds_lease(self._clock())
 
     def is_warm(self) -> bool:
-        """Whether it has caught up with its group, so that eventual reads are no older than usual."""
+        """Return True if it has caught up with its group, so that eventual reads are no older than usual."""
         if not self._warm:
             heard = self._heard_committed
             caught_up = self.leads() or (heard is not None and self.replica.applied_lsn >= heard)

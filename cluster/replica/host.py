@@ -1,4 +1,4 @@
-"""What a replica asks of the node that hosts it, and what its requests ask of it (shell)."""
+"""The interfaces between a replica, the node that hosts it, and its requests (shell)."""
 
 from collections.abc import Callable, Sequence
 from typing import Protocol
@@ -17,7 +17,7 @@ from cluster.storage.table import CorruptItem, ItemTable
 
 
 class RowRepair(Protocol):
-    """What a scrub does for a replica that meets damaged rows."""
+    """The scrub's interface for a replica that finds damaged rows."""
 
     def marked(self, group: str, lsn: int) -> None:
         """A marker was applied just now."""
@@ -72,7 +72,7 @@ class Host(Protocol):
         ...
 
     def sheds_writes(self) -> bool:
-        """Whether the log's budget is nearly spent, because the archive does not take it."""
+        """Return True if the log's budget is nearly spent, because the log cannot be archived."""
         ...
 
     def wall_clock(self) -> float:
@@ -81,7 +81,7 @@ class Host(Protocol):
 
 
 class Group(Protocol):
-    """What requests need of the replica that answers them."""
+    """The interface that requests need from the replica that answers them."""
 
     name: str
     table: Table
@@ -91,11 +91,11 @@ class Group(Protocol):
     stopped: bool
 
     def leads(self) -> bool:
-        """Whether it may answer for the group now."""
+        """Return True if it may answer for the group now."""
         ...
 
     def is_warm(self) -> bool:
-        """Whether eventual reads are no older than usual."""
+        """Return True if eventual reads are no older than usual."""
         ...
 
     async def propose(self, payload: bytes) -> Accepted | Rejected:

@@ -1,4 +1,4 @@
-"""What a storage node shows on its ``/metrics`` page; the names live here only (shell).
+"""The metrics of a storage node. Their names are defined only here (shell).
 
 Gauges are read from the groups when the page is asked for, so that an idle node spends nothing on them.
 """
@@ -96,7 +96,7 @@ class _Archive(Collector):
 
 
 class ArchiveCounts:
-    """What the archive agent of a node counts (:class:`cluster.archive.agent.Counts`)."""
+    """The counters of a node's archive agent (:class:`cluster.archive.agent.Counts`)."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         self._segments = Counter("store_archive_segments", "segments archived by this node", registry=registry)

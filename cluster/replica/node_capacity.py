@@ -1,4 +1,4 @@
-"""How the partitions on a storage node share its capacity (pure).
+"""Share a storage node's capacity among its partitions (pure).
 
 Only a short burst exceeds a partition's ceiling. Up to its allocation it is always served. Beyond that it needs
 tokens of the node. So busy neighbours cannot take a partition's allocation.
@@ -17,7 +17,7 @@ ON_DEMAND_PART = 0.1
 
 
 def is_reserved(table: Table, configured: Collection[str]) -> bool:
-    """Whether a table is allocated its partitions' whole ceilings: the store's own tables and the configured ones are."""
+    """Return True if a table is allocated its partitions' full limits, as the store's own and the configured tables are."""
     return table.name in configured or table.name in (catalogue.NAME, records.TABLE.name)
 
 
@@ -30,7 +30,7 @@ class PartitionBuckets:
         self._bursts = True
 
     def admits(self, at: float) -> bool:
-        """Whether a request may begin now."""
+        """Return True if a request may begin now."""
         if not self._ceiling.admits(at):
             return False
         if self._allocation is None:
@@ -43,7 +43,7 @@ class PartitionBuckets:
         return spare or not self._bursts
 
     def take(self, units: float) -> None:
-        """What an admitted request has cost."""
+        """Charge the cost of an admitted request."""
         self._ceiling.take(units)
         self._node.take(units)
         if not self._bursts:

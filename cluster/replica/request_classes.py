@@ -1,4 +1,4 @@
-"""How a storage node's requests and answers are counted: operation classes and outcomes (pure)."""
+"""Classify a storage node's requests and responses by operation class and outcome, for its metrics (pure)."""
 
 from cluster.config.topology import key_hash
 from cluster.contract.messages import (

@@ -85,7 +85,7 @@ class TransactionRows:
         return list(takewhile(lambda place: self.age(place) >= seconds, self.places()))
 
     def locks(self, key: ItemKey) -> bool:
-        """Whether the item has an intent."""
+        """Return True if the item has an intent."""
         return beside(intents.KIND, key) in self.places()
 
     def conflicts(self, key: ItemKey) -> bool:

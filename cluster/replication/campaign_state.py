@@ -1,4 +1,4 @@
-"""What a suspicious follower and a candidate remember (pure)."""
+"""The state of a follower that suspects its leader, and of a candidate (pure)."""
 
 from dataclasses import dataclass, field
 

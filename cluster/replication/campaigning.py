@@ -1,4 +1,4 @@
-"""How a replica comes to lead: suspicion, canvass, lease wait, phase 1, victory (pure).
+"""A replica's steps towards leading: suspicion, canvass, lease wait, phase 1, victory (pure).
 
 Lamport, "Paxos Made Simple", §3 (one phase 1 for all instances); DynamoDB, ATC 2022, §5 (ask the peers before failing over).
 """
@@ -49,7 +49,7 @@ def _ask_peers(s: State, at: float) -> None:
 
 
 def _none_has_a_past(s: State) -> bool:
-    """Whether every member has said that it has never stored anything: then, and only then, a group may be founded.
+    """Return True if every member reports that it has never stored anything. Only then may a group be founded.
 
     A member with a new disk looks like one that has never run; but another member that has stored something says so.
     """

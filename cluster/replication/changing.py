@@ -1,4 +1,4 @@
-"""What a leader does to change the members of its group: teach a newcomer, then let the members choose (pure).
+"""Change a group's members: the leader brings a newcomer up to date, and then the members vote (pure).
 
 A change is an entry of the log; see ``membership`` for when it takes effect.
 """
@@ -43,7 +43,7 @@ def change(s: State, m: ChangeMembers, at: float) -> None:
 
 
 def _refusal(s: State, lead: Leadership | None, m: ChangeMembers, at: float) -> str:
-    """Why the change cannot be proposed now; empty: it can. The leader never removes itself: it hands over first.
+    """Return the reason why the change cannot be proposed now, or "". A leader hands over instead of removing itself.
 
     With members of whom no quorum has granted it a lease it would be out of office as soon as the change is committed.
     """

@@ -1,4 +1,4 @@
-"""What a replica does for others' ballots: promise, accept, grant leases, apply, catch up (pure).
+"""A replica's handling of others' ballots: promise, accept, grant leases, apply, catch up (pure).
 
 An acceptor in the words of Lamport, "Paxos Made Simple", §2: it promises only to higher ballots (P1a) and answers only when that is on
 its disk. On top of it lies the lease: no promise while a grant binds (``lease``).
@@ -82,7 +82,7 @@ def _promise(s: State, sender: str, m: Prepare, at: float) -> None:
 
 
 def obeys(s: State, sender: str, ballot: Ballot, at: float) -> bool:
-    """Whether ``sender`` leads as far as this replica is concerned; if so, follow it.
+    """Return True, and follow ``sender``, if this replica accepts it as the leader.
 
     An elected leader needs no vote here: its quorum of promises proves that no earlier lease is valid any more.
     """
@@ -211,7 +211,7 @@ def on_log_gone(s: State, sender: str, m: LogGone, at: float) -> None:
 
 
 def on_chosen(s: State, _sender: str, m: Chosen, at: float) -> None:
-    """What others know to be committed is committed here too; a candidate that was behind may try again."""
+    """Adopt what others know to be committed. A candidate that was behind may then try again."""
     if s.role is not LEADER and s.past is SOUND and learn_chosen(s, m.entries):
         s.suspect_at = min(s.suspect_at, at)
 

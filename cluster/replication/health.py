@@ -1,4 +1,4 @@
-"""How the replicas of a group are, as its leader sees them (pure)."""
+"""The health of a group's replicas, as its leader sees it (pure)."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

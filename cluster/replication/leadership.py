@@ -1,4 +1,4 @@
-"""What only a leader remembers: its lease, its followers' progress, the proposals in flight (pure)."""
+"""The state that only a leader has: its lease, its followers' progress, and the proposals in flight (pure)."""
 
 from collections import deque
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What a leader does: lease, log, commit, catch-up of its followers, hand-over (pure).
+"""A leader's work: lease, log, commit, catch-up of its followers, and handover (pure).
 
 Phase 2 of Multi-Paxos (Lamport, "Paxos Made Simple", §3), pipelined; leases as in ``lease``; a planned hand-over releases the lease so
 that the successor need not wait (DynamoDB, ATC 2022, §6 deployments).
@@ -171,7 +171,7 @@ def add(s: State, lead: Leadership, proposal: int, entry: Entry) -> None:
 
 
 def refusal(s: State, lead: Leadership | None, at: float) -> str:
-    """Why no proposal is taken now; empty: one is."""
+    """Return the reason why no proposal is accepted now, or "" if one is."""
     if lead is None:
         return "waiting_for_lease" if s.role is CANDIDATE else "not_leader"
     if not established(s, lead, at):
@@ -296,7 +296,10 @@ def advance(s: State, lead: Leadership, at: float) -> None:
 
 
 def _chosen(s: State, lead: Leadership, stored: dict[str, int]) -> int:
-    """What counts as committed. A removal must be stored by a quorum of those who stay, too: else acknowledged writes leave with who goes."""
+    """Return the committed position.
+
+    A removal also needs a quorum of the remaining members, or acknowledged writes could be lost.
+    """
     upto = chosen(stored, s.membership, lead.zones(s.membership))
     change = s.log.get(lead.change_lsn) if s.committed < lead.change_lsn <= upto else None
     if change is not None and change.members is not None and len(change.members) < len(s.membership):

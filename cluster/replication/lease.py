@@ -51,7 +51,7 @@ class Lease:
         self.until = self._granted()
 
     def end_among(self, peers: tuple[str, ...]) -> float:
-        """When the lease would end if these were the other voters."""
+        """Return the time at which the lease would end if these were the other voters."""
         grants = [FOREVER, *(self.renewed.get(peer, NEVER) for peer in peers)]
         return reached(grants, len(grants)) + self.timing.leader_lease_seconds
 
@@ -60,5 +60,5 @@ class Lease:
         return self.end_among(self.peers)
 
     def valid(self, at: float) -> bool:
-        """Whether strong reads may be served and writes acknowledged at ``at``."""
+        """Return True if strong reads may be served and writes acknowledged at ``at``."""
         return at < self.until

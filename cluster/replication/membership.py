@@ -1,4 +1,4 @@
-"""Who belongs to a replication group, and what a quorum of it has stored (pure).
+"""The members of a replication group, and what a quorum of them has stored (pure).
 
 The members are an entry of the group's own log. It takes effect when it is committed, and the leader proposes nothing above it until
 then (Lamport, "Paxos Made Simple", §3 and "Reconfiguring a State Machine", with alpha = 1); one member is added or removed at a time,
@@ -30,7 +30,7 @@ Members = tuple[Member, ...]
 
 
 class Config(msgspec.Struct, frozen=True, array_like=True):
-    """Who belongs to a group since the change at ``lsn`` was committed (0: as the group was founded)."""
+    """A group's members since the change at ``lsn`` was committed; 0 means since the group was founded."""
 
     members: Members = ()
     lsn: int = 0
@@ -52,7 +52,7 @@ def storage(members: Members) -> tuple[str, ...]:
 
 
 def differ_by_one(before: Members, after: Members) -> bool:
-    """Whether exactly one member was added or removed, or a log replica became a storage replica; and one is left that can lead.
+    """Return True if exactly one member was added, removed or made a storage replica, and one that can lead remains.
 
     What a member keeps beside the log makes no difference to quorums.
     """

@@ -1,4 +1,4 @@
-"""What replicas of a group say to each other, and what a replica asks of its shell (pure).
+"""The messages between a group's replicas, and the work that a replica asks of its shell (pure).
 
 The contract of the core::
 
@@ -298,7 +298,7 @@ Input = (
 
 
 class Recovered(msgspec.Struct, frozen=True, gc=False):
-    """What a restarted node found on its disk.
+    """The state that a restarted node found on its disk.
 
     ``promised`` and ``committed`` are those of the last Append in the WAL; ``entries`` are consecutive and begin at ``first_lsn``
     (or there are none), at ``applied`` + 1 or earlier, and then they are known to be what was applied; ``applied`` is the LSN that the item table has durably reached, and ``members`` those as of it (empty:

@@ -197,12 +197,12 @@ class Replica:
         return lead is not None and leading.established(self._s, lead, at)
 
     def holds_lease(self, at: float) -> bool:
-        """Whether it leads under a valid lease (it may still be catching up with what earlier leaders committed)."""
+        """Return True if it leads under a valid lease. It may still be catching up with earlier leaders' commits."""
         lead = self._s.lead
         return lead is not None and lead.lease.valid(at)
 
     def health(self, at: float) -> Health | None:
-        """How those are that the leader sends its log to; None unless this replica leads and may change the members."""
+        """Return the health of the nodes that get the leader's log, or None unless this replica may change the members."""
         s = self._s
         lead = s.lead
         if lead is None or not leading.established(s, lead, at):
@@ -218,7 +218,7 @@ class Replica:
 
     @property
     def teaches(self) -> bool:
-        """Whether it leads, and sends its log to a node that is no member yet."""
+        """True if it leads, and sends its log to a node that is not a member yet."""
         return self._s.lead is not None and bool(self._s.lead.learners)
 
     @property
@@ -238,12 +238,12 @@ class Replica:
 
     @property
     def votes(self) -> bool:
-        """Whether it is a member that remembers its past."""
+        """True if it is a member that has not lost its data."""
         return self._s.votes and self._s.past is SOUND
 
     @property
     def log_only(self) -> bool:
-        """Whether it is a log replica (or is to become one), or its items are being rebuilt: it votes, but does not lead."""
+        """True if it is or will be a log replica, or its items are being rebuilt. It then votes, but does not lead."""
         return self._s.log_only
 
     def hold_items(self, *, hold: bool) -> None:

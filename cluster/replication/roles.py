@@ -1,10 +1,10 @@
-"""What a replica remembers, keeps and is, and the only ways from one role to another, each with its named reasons (pure)."""
+"""A replica's roles and kinds of state, and the only transitions between roles, each with its named reasons (pure)."""
 
 from enum import StrEnum
 
 
 class Past(StrEnum):
-    """What a replica remembers of what it promised and stored."""
+    """A replica's memory of what it promised and stored."""
 
     NONE = "none"
     """It has never run here: it votes only where nobody of the group has ever stored anything."""
@@ -18,7 +18,7 @@ NO_PAST, SOUND, LOST = Past
 
 
 class Kept(StrEnum):
-    """What a replica keeps of its group beside the log."""
+    """The data that a replica keeps beside the log."""
 
     ITEMS = "items"
     LOG = "log"
@@ -31,7 +31,7 @@ ITEMS, LOG, NOTHING = Kept
 
 
 class Role(StrEnum):
-    """What a replica is at the moment."""
+    """A replica's current role."""
 
     FOLLOWER = "follower"
     CANDIDATE = "candidate"

@@ -31,7 +31,10 @@ from cluster.replication.timing import Timing
 
 
 class Waiting(msgspec.Struct, frozen=True, gc=False):
-    """What follows when the Append ``token`` is on disk. ``first``: its lowest LSN (0: no entries); ``message`` goes to ``to``."""
+    """The work to do once the Append ``token`` is on disk.
+
+    ``first`` is its lowest LSN, or 0; ``message`` goes to ``to``.
+    """
 
     token: int
     first: int = 0
@@ -135,17 +138,17 @@ class State:
 
     @property
     def votes(self) -> bool:
-        """Whether this replica is a member of its group, as far as it knows."""
+        """True if this replica is a member of its group, as far as it knows."""
         return self.node in self.members
 
     @property
     def may_lead(self) -> bool:
-        """Whether it may campaign: a member that holds items and remembers its past, or one at the founding of its group."""
+        """True if it may campaign: as a member with items and intact data, or as a founder of its group."""
         return not self.log_only and self.past is not LOST and self.node in self.able
 
     @property
     def empty(self) -> bool:
-        """Whether nothing has ever been stored here."""
+        """True if nothing has ever been stored here."""
         return self.log.last == 0 and self.past is not LOST
 
     @property
@@ -165,7 +168,7 @@ class State:
         return upto
 
     def hears_leader(self, at: float) -> bool:
-        """Whether this replica can witness that there is a leader at work."""
+        """Return True if this replica can confirm that a leader is active."""
         if self.lead is not None:
             return self.lead.lease.valid(at)
         return self.leader is not None and at - self.last_heard <= self.timing.fresh_seconds
@@ -232,7 +235,7 @@ class State:
         lead.lease.among(self.peers)
 
     def becomes_member(self) -> bool:
-        """Whether it is a member, or a change of members that it has stored would make it one."""
+        """Return True if it is a member, or has stored a change of members that would make it one."""
         return self.votes or any(
             entry.members is not None and entry.lsn > self.config_lsn and self.node in names(entry.members)
             for entry in self.log.between(self.committed + 1, self.log.last)

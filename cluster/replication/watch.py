@@ -19,12 +19,12 @@ class Watched(Protocol):
         ...
 
     def holds_lease(self) -> bool:
-        """Whether it leads under a lease that is valid now, by its node's clock."""
+        """Return True if it leads under a lease that is valid now, by its node's clock."""
         ...
 
 
 class Watch(Protocol):
-    """Who looks on. It is told what was decided before that is carried out, and changes nothing."""
+    """An observer that gets each decision before it is carried out, and changes nothing."""
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:
         """A replica was opened from what was found on the disk."""

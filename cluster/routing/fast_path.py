@@ -101,7 +101,7 @@ class FastPath:
         return via
 
     def _trouble(self, node: str, partition: Partition, came: Outcome) -> StoreError | None:
-        """What the customer is told; None: the node did nothing, and another may."""
+        """Return the error for the customer, or None if the node did nothing and another may be tried."""
         via = self._via(node, partition)
         if isinstance(came, Refused):
             return StoreError(came.kind, came.message, via=via)

@@ -1,4 +1,4 @@
-"""Whom a router asks, in which order, until the leader answers: follow hints, try the others, give up in time (pure).
+"""A router's search for the leader: follow hints, try the other nodes, and give up in time (pure).
 
 One search per request. The router asks :meth:`Search.next_node` whom to ask, and tells what came of it.
 """
@@ -26,7 +26,7 @@ class Suspects:
         self.until.pop(node, None)
 
     def suspected(self, node: str, at: float) -> bool:
-        """Whether ``node`` failed to answer a moment ago."""
+        """Return True if ``node`` failed to answer a moment ago."""
         return self.until.get(node, 0.0) > at
 
     def last(self, nodes: Iterable[str], at: float) -> list[str]:
@@ -66,7 +66,7 @@ class Search:
     hinted: str | None = None
 
     def next_node(self) -> str | None:
-        """Whom to ask now; None: all were asked in this round."""
+        """Return the next node to try, or None if all were tried in this round."""
         node, self.hinted = self.hinted, None
         if node is None:
             node = next((n for n in self.nodes if n not in self.tried), None)
@@ -91,6 +91,6 @@ class Search:
         return at + ROUND_PAUSE_SECONDS < self.give_up_at
 
     def to_blame(self) -> str:
-        """Who is missing: the first that was said to lead and did not answer, else any that did not, else who was said to lead last."""
+        """Return the node to blame: the first presumed leader that was silent, else any silent node, else the last presumed leader."""
         silent = [node for node in (*self.believed, *self.nodes) if node not in self.answered]
         return next(iter(silent), None) or next(reversed(self.believed), self.nodes[0])

@@ -50,7 +50,7 @@ class TableCache:
         return Refused(ErrorKind.INTERNAL, "routers serve no internal requests")
 
     def put(self, table: Table | None, *, name: str | None = None) -> None:
-        """What is known of a table now; an older definition does not replace a newer one."""
+        """Store a table's definition, unless a newer one is already known."""
         if table is not None:
             known = self._cached.get(table.name)
             if known is None or known.id != table.id or known.version <= table.version:

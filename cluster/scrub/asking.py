@@ -62,7 +62,7 @@ class Replicas:
             question = WhatDigest(question.group, question.lsn)
 
     async def rows(self, group: HostedGroup, question: WhatRow, seconds: float) -> dict[str, RowIs]:
-        """What each has stored at a place."""
+        """Fetch each replica's row at a position."""
         answers = await self._all(group, lambda node: self._ask(node, question, seconds))
         return {node: answer for node, answer in answers.items() if isinstance(answer, RowIs)}
 
@@ -96,7 +96,7 @@ class Replicas:
             return None
 
     async def answer(self, question: WhatDigest | WhatPrints | WhatRow, until: float) -> Body:
-        """What this node says to such a question; ``until``: on the loop's clock."""
+        """Answer such a request on this node. ``until`` is on the loop's clock."""
         if isinstance(question, WhatDigest):
             return await self._digests.digest(question, until)
         if isinstance(question, WhatPrints):

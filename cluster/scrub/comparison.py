@@ -1,4 +1,4 @@
-"""Who differs from whom: by buckets first, then by rows (pure)."""
+"""Find the replicas that differ, by buckets first and then by rows (pure)."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -17,7 +17,7 @@ class Finding:
 
 
 def compare(digests: Mapping[str, DigestIs]) -> tuple[Finding, ...]:
-    """What the digests of one LSN, by who took them, say about the rows."""
+    """Compare the digests that the replicas took at one LSN."""
     by_number = {name: {b.number: b for b in digest.buckets} for name, digest in digests.items()}
     numbers = sorted({number for buckets in by_number.values() for number in buckets})
     found = []

@@ -31,7 +31,7 @@ def before(bucket: int) -> Position | None:
 
 
 def is_sound(row: Row) -> bool:
-    """Whether a row matches its checksum, and is where its key belongs."""
+    """Return True if a row matches its checksum, and is where its key belongs."""
     expected = item_checksum(row.partition_key, row.sort_key, row.body, row.lsn)
     return expected == row.checksum and position_of(row.partition_key, row.sort_key) == row.hash
 

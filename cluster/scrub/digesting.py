@@ -1,4 +1,4 @@
-"""What a storage replica does for a scrub: digests its items at markers, and shows its rows (shell).
+"""A storage replica's part in a scrub: digest its items at markers, and return its rows (shell).
 
 The snapshot is taken in the event loop, exactly where the marker is applied; it is read in the node's worker, in pieces so small that
 neither an fsync nor the event loop waits long for one. Only the newest digest of each group is kept.

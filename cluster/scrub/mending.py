@@ -31,7 +31,7 @@ AT_ONCE = 16
 
 
 class Mending(StrEnum):
-    """What came of it."""
+    """The result of a repair."""
 
     AGREED = "agreed"
     REPAIRED = "repaired"
@@ -127,7 +127,7 @@ def _possible(group: HostedGroup, place: Position) -> bool:
 
 
 def logged(group: HostedGroup, place: Position, upto: int) -> Vote | None:
-    """What the leader's log makes of the row, as the archive would; None when the log does not reach back to its last change."""
+    """Return the row according to the leader's log, or None if the log does not reach back to its last change."""
     for entry in reversed(group.replica.entries(group.replica.first_lsn, upto)):
         for change in changes_of(entry.payload):
             if (change.hash, change.partition_key, change.sort_key) != place:

@@ -1,4 +1,4 @@
-"""What a storage node shows of the scrubs of the groups that it leads (shell)."""
+"""The metrics of the scrubs of the groups that a storage node leads (shell)."""
 
 from collections.abc import Callable, Iterator
 

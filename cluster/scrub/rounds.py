@@ -76,7 +76,10 @@ class Rounds:
         return found
 
     async def _mark(self, group: HostedGroup) -> WhatDigest | None:
-        """Where in the log the digests are to be taken. A log that ends with a marker needs no other: idle groups do not grow."""
+        """Return the log position at which to take digests.
+
+        A marker at the log's end is reused, so idle groups do not grow.
+        """
         if not group.leads() or self._node.log.full or self._node.sheds_writes():
             return None
         last = group.replica.commit_lsn
@@ -120,7 +123,7 @@ class Rounds:
     async def _compare(
         self, group: HostedGroup, lsn: int, digests: dict[str, DigestIs], reference: Reference | None
     ) -> tuple[dict[Position, Mending], set[str]]:
-        """What came of each suspected row, and who has shown all that was asked for."""
+        """Return the result for each suspect row, and the replicas that returned everything requested."""
         compared = set(digests)
         if reference is not None:
             digests = {**digests, ARCHIVE: await self._digest(reference)}

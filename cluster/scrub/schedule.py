@@ -1,4 +1,4 @@
-"""When a led group is scrubbed next, and what the last scrub has found (pure)."""
+"""Schedule the scrubs of led groups, and keep the last result of each (pure)."""
 
 import zlib
 from dataclasses import dataclass, field
@@ -9,7 +9,7 @@ HURRY_SHARE = 10
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScrubSettings:
-    """How often; seconds. ``reference_every``: so many scrubs of a group, one of them compares with the archive as well."""
+    """The scrub's intervals, in seconds. One scrub in ``reference_every`` also compares with the archive."""
 
     every_seconds: float = 60.0
     reference_every: int = 10
@@ -68,7 +68,7 @@ class Schedule:
                 self.standings[name] = Standing(at + share * self.settings.every_seconds, at)
 
     def due(self, at: float) -> str | None:
-        """Whose turn it is: the one that waits longest."""
+        """Return the group that has waited longest for its scrub."""
         waiting = [(standing.due_at, name) for name, standing in self.standings.items() if standing.due_at <= at]
         return min(waiting)[1] if waiting else None
 
@@ -82,7 +82,7 @@ class Schedule:
         return (standing.scrubs + zlib.crc32(name.encode())) % self.settings.reference_every == 0
 
     def ended(self, name: str, found: GroupScrub, at: float) -> None:
-        """What it has found. Whatever was repaired is looked at again soon."""
+        """Record a scrub's result. A group with repairs is scrubbed again soon."""
         standing = self.standings.get(name)
         if standing is None:
             return

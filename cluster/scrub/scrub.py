@@ -152,7 +152,7 @@ class Scrub:
         return found
 
     def views(self) -> dict[str, GroupScrub]:
-        """What the last scrub of each group led here has found."""
+        """Return the result of the last scrub of each group led here."""
         return {name: s.last for name, s in sorted(self._schedule.standings.items()) if s.last is not None}
 
     def _led(self) -> list[str]:

@@ -1,4 +1,4 @@
-"""Which row is right, when the replicas and the archive do not agree (pure).
+"""Decide which row is right when the replicas and the archive disagree (pure).
 
 More than half of those that have something sound to say, and at least two of them, decide. When they are divided evenly, the side of
 the archive does: it was made from the log alone, so that what it shares with a replica to the bit was written once. One voice is
@@ -19,7 +19,7 @@ ENOUGH = 2
 
 
 class Seen(StrEnum):
-    """What a voter may have instead of a row."""
+    """The states that a voter may report instead of a row."""
 
     ABSENT = "absent"
 
@@ -36,7 +36,7 @@ Vote = Row | Rotten | Seen
 
 
 class Verdict(StrEnum):
-    """What is to be done about a place."""
+    """The action to take for one position."""
 
     AGREED = "agreed"
     """Nothing: the replicas hold the same."""
@@ -57,7 +57,7 @@ class Settlement:
 
 
 def vote_of(row: Row | None) -> Vote:
-    """What a voter that holds ``row`` says."""
+    """Return the vote of a voter that holds ``row``."""
     if row is None:
         return Seen.ABSENT
     return row if is_sound(row) else Rotten(row.lsn, row.checksum)

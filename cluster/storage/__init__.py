@@ -1,1 +1,1 @@
-"""What a storage node keeps on its disk: the write-ahead log, the item table, snapshots."""
+"""A storage node's data on disk: the write-ahead log, the item table and snapshots."""

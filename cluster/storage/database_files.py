@@ -28,7 +28,7 @@ BASE = "unix-excl"
 
 
 class DatabaseFiles:
-    """What the open files of one database share: its log's progress, and how the disk behaves."""
+    """The state that the open files of one database share: its log's progress, and the disk's faults."""
 
     def __init__(
         self, path: Path, blank: bytes, *, refuse_if_full: Callable[[], None], be_slow: Callable[[float], None]

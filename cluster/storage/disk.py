@@ -21,14 +21,14 @@ _numbers = itertools.count(1)
 
 
 class DiskFaults(Protocol):
-    """What a disk asks the installed faults."""
+    """A disk's interface to the installed faults."""
 
     def fsync_factor(self, component: str) -> float:
-        """How many times as long an fsync takes (1.0: as always)."""
+        """Return the factor by which an fsync is slowed down; 1.0 is normal."""
         ...
 
     def disk_full(self, component: str) -> bool:
-        """Whether there is no space left."""
+        """Return True if the disk is full."""
         ...
 
 
@@ -87,7 +87,7 @@ class Disk(Protocol):
         ...
 
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
-        """Which of ``count`` pages from ``first`` (1 is the first of all) are damaged, and whether there are further ones.
+        """Return the damaged pages among ``count`` from ``first`` (counting from 1), and whether more pages follow.
 
         Blocks; may run beside work on the database, but not beside :meth:`checkpoint`.
         """

@@ -62,12 +62,12 @@ class GroupCommit:
 
     @property
     def full(self) -> bool:
-        """Whether the disk has no space left."""
+        """True if the disk is full."""
         return self.failing == errno.ENOSPC
 
     @property
     def gathers(self) -> bool:
-        """Whether an entry is kept waiting for others, because they have come together of late."""
+        """True if an entry waits for others, because entries have recently arrived together."""
         return self._grid_seconds > 0.0
 
     def proposing_in(self, at: float) -> float:

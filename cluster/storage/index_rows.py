@@ -180,7 +180,7 @@ class IndexRows:
     # --- reading --------------------------------------------------------------------------------------------------------
 
     def size(self, build: Build) -> tuple[int, int]:
-        """How many items the index has, and their projected bytes."""
+        """Return the number of items in the index, and their projected bytes."""
         ((count, size),) = self._rows("SELECT count, size FROM index_builds WHERE build = ?", build.number)
         return count, size
 

@@ -17,12 +17,12 @@ CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, hash, pk, {RA
 
 
 def is_numeric(table: Table) -> bool:
-    """Whether the table's sort key is a number."""
+    """Return True if the table's sort key is a number."""
     return table.range_key is not None and table.range_key.type == "N"
 
 
 def is_negative(key: bytes) -> bool:
-    """Whether a number's key is that of a negative one."""
+    """Return True if the key encodes a negative number."""
     return BELOW_NEGATIVES <= key <= ABOVE_NEGATIVES
 
 

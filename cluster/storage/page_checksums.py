@@ -63,7 +63,7 @@ def stamped_page(page: bytes, number: int) -> bytes:
 
 
 def sound_page(page: bytes, number: int) -> bool:
-    """Whether page ``number`` matches its checksum."""
+    """Return True if page ``number`` matches its checksum."""
     return page[_BODY_BYTES:] == _stamp(page[:_BODY_BYTES], number)
 
 
@@ -72,14 +72,14 @@ def _frame_stamp(header: bytes, body: bytes) -> bytes:
 
 
 def sound_frame(frame: bytes) -> bool:
-    """Whether a frame of the log (header and page) matches its checksum."""
+    """Return True if a frame of the log (header and page) matches its checksum."""
     body = frame[FRAME_HEADER_BYTES:-RESERVED_BYTES]
     return frame[-RESERVED_BYTES:] == _frame_stamp(frame[:FRAME_HEADER_BYTES], body)
 
 
 @dataclass(slots=True)
 class LogProgress:
-    """How far SQLite's log of one database has got, shared by all connections. ``salts`` tell the log's generations apart."""
+    """The progress of one database's SQLite log, shared by all connections. ``salts`` identify the log's generation."""
 
     salts: bytes = b""
     frames: int = 0
@@ -92,16 +92,19 @@ class LogProgress:
 
     @property
     def end(self) -> int:
-        """Where the log's sound frames end, in bytes of its file."""
+        """The offset in the file at which the log's sound frames end."""
         return LOG_HEADER_BYTES + self.frames * FRAME_BYTES
 
     def mark(self) -> bytes:
-        """What must be durable before a checkpoint copies a page: the log's frames up to here are."""
+        """Return the mark to make durable before a checkpoint copies a page.
+
+        It says that the frames so far are durable.
+        """
         return _encoded_mark(self.salts, self.durable)
 
 
 def mark_of_new_log(header: bytes) -> bytes:
-    """What must be durable before the log begins anew with this header: no frame of the old generation is needed."""
+    """Return the mark to make durable before the log restarts with this header. It says that no old frame is needed."""
     return _encoded_mark(header[16:24], 0)
 
 
@@ -119,12 +122,12 @@ def _marked(mark: bytes | None) -> tuple[bytes, int] | None:
 
 
 def torn_mark(mark: bytes | None) -> bool:
-    """Whether there is a mark that cannot be read: it is to be written again as soon as the log has turned out to be sound."""
+    """Return True if there is an unreadable mark, which must be rewritten once the log has proved sound."""
     return bool(mark) and _marked(mark) is None
 
 
 def inspect(log: bytes, mark: bytes | None) -> LogProgress | None:
-    """How far a log that is about to be opened is sound; None: it is not needed, and to be removed.
+    """Return the sound extent of a log that is about to be opened, or None if the log is unneeded and must be removed.
 
     Raises :class:`DatabaseDamaged` when the log was longer once. A mark that cannot be read is taken for any mark.
     """

@@ -24,7 +24,7 @@ class RecentItems:
     _bytes: int = 0
 
     def find(self, place: Hashable) -> tuple[bytes | None] | None:
-        """What is at ``place`` (in a tuple, as there may be nothing there); None: that is not known here."""
+        """Return the value at ``place`` in a tuple, since it may be absent, or None if the cache does not know it."""
         return (self._bodies[place],) if place in self._bodies else None
 
     def put(self, place: Hashable, body: bytes | None) -> None:

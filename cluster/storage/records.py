@@ -1,4 +1,4 @@
-"""What is written down: WAL records and item changes, and what a log looks like when it is read back (pure)."""
+"""The stored forms of WAL records and item changes, and the log that is read back from them (pure)."""
 
 import struct
 import zlib
@@ -82,7 +82,7 @@ class GroupLog:
     def recovered(
         self, applied: int, config: Config = NO_CONFIG, *, ballot: Ballot = NO_BALLOT, after: int = 0
     ) -> Recovered:
-        """What a replica is told when it is started again; ``applied``, ``ballot``, ``config``: those of its item table.
+        """Return the state for a restarted replica. ``applied``, ``ballot`` and ``config`` come from its item table.
 
         A table that has lost items is behind the log's beginning: the replica goes on from there (it has not forgotten what it
         promised and stored), and the table follows by a snapshot (:meth:`misses`).
@@ -114,7 +114,7 @@ class GroupLog:
         )
 
     def misses(self, applied: int) -> bool:
-        """Whether entries after ``applied`` are gone that the item table must have held once: it has lost some."""
+        """Return True if entries after ``applied`` are gone that the item table once held, which means that it lost data."""
         if applied + 1 in self.entries:
             return self.start > applied
         later = any(lsn > applied for lsn in self.entries)
@@ -174,14 +174,14 @@ def times_of(entries: Iterable[Entry]) -> tuple[float, float] | None:
 
 
 def changes_of(payload: bytes) -> tuple[Change, ...]:
-    """What the log says about rows by this entry; nothing for a filled hole or an order to the tables."""
+    """Return an entry's changes to rows. A filled hole and a command to the tables have none."""
     if payload.startswith(_SEVERAL):
         return _several.decode(payload[len(_SEVERAL) :])
     return () if not payload or is_marker(payload) or payload.startswith(_ERASE) else (decode_change(payload),)
 
 
 def is_marker(payload: bytes) -> bool:
-    """Whether the entry asks every replica for a digest of its items as they are right behind it."""
+    """Return True if the entry asks every replica for a digest of its items directly after it."""
     return payload == SCRUB_MARKER
 
 
@@ -203,7 +203,7 @@ def encode_erasure(place: Position) -> bytes:
 
 
 def effects_of(payload: bytes) -> tuple[Change, ...]:
-    """What the entry makes of a table: its changes, or the removal of a row that was never written."""
+    """Return an entry's effects on a table: its changes, or the removal of a row that was never written."""
     if payload[:1] == _CHANGE_WITH_TIME:
         return (_changes.decode(payload),)  # nearly always
     if not payload.startswith(_ERASE):

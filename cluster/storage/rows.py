@@ -175,7 +175,7 @@ def slice_after(db: Any, number: int, after: Position | None, most_rows: int, mo
 
 
 def place_of(row: Row) -> Position:
-    """Where a row is stored."""
+    """Return the position at which a row is stored."""
     return row.hash, row.partition_key, row.sort_key
 
 
@@ -187,7 +187,7 @@ def stored(db: Any, number: int, place: Position) -> Row | None:
 
 
 def sound(row: Row) -> bool:
-    """Whether a row matches its checksum."""
+    """Return True if a row matches its checksum."""
     return item_checksum(row.partition_key, row.sort_key, row.body, row.lsn) == row.checksum
 
 

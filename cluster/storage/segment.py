@@ -1,4 +1,4 @@
-"""How a WAL segment is laid out, and what is in one whose bytes may be torn or damaged (pure).
+"""The layout of a WAL segment, and reading one that may be torn or damaged (pure).
 
 A segment is a chain of frames, one for each batch that was made durable by one fsync. The first is the segment's head::
 
@@ -30,7 +30,7 @@ HEAD_BYTES = _FIELDS.size + _CRC.size
 
 
 class SegmentHead(msgspec.Struct, array_like=True, frozen=True):
-    """What a segment begins with, so that older ones can go: every group's standing, and which segments are needed.
+    """The start of a segment, which lets older ones be removed: every group's state, and the segments still needed.
 
     ``oldest``: the first segment that is needed; ``previous_bytes``: how much of the segment before is to be read.
     """
@@ -60,7 +60,7 @@ class Bad:
 
 @dataclass(slots=True)
 class SegmentContent:
-    """What was found in a segment; ``head`` is None when it is not sound."""
+    """The contents of a segment. ``head`` is None if it is damaged."""
 
     head: SegmentHead | None = None
     batches: list[Batch] = field(default_factory=list)
@@ -130,7 +130,7 @@ def _frame_at(number: int, data: bytes, offset: int) -> Batch | tuple[Bad, int] 
 
 
 def _sound_head(number: int, data: bytes, offset: int) -> int | None:
-    """Where the payload of the frame at ``offset`` begins, if there is a frame."""
+    """Return the start of the payload of the frame at ``offset``, if there is a frame."""
     if not data.startswith(MAGIC, offset) or offset + HEAD_BYTES > len(data):
         return None
     fields = data[offset : offset + _FIELDS.size]

@@ -18,5 +18,5 @@ def place(start: int, name: bytes) -> Position:
 
 
 def is_copied(row: Position) -> bool:
-    """Whether a row passes from parent to child: all do but these."""
+    """Return True if a row is copied from parent to child. All are, except for these."""
     return bool(row[1]) or not row[2].startswith(KIND)

@@ -32,5 +32,5 @@ def item_beside(place: Position) -> ItemKey:
 
 
 def position_of(partition_key: bytes, sort_key: bytes) -> int:
-    """Where on the ring a row with this key belongs, be it an item or a system row."""
+    """Return the ring position of an item or a system row with this key."""
     return key_hash(partition_key) if partition_key else int.from_bytes(sort_key[1:9])

@@ -136,7 +136,7 @@ class ItemTable:
         return self._ballots[group]
 
     def config(self, group: str) -> Config:
-        """Who the group consists of as of :meth:`applied`; without members until an entry has said so."""
+        """Return the group's members as of :meth:`applied`. There are none until an entry has set them."""
         return self._configs[group]
 
     def set_config(self, group: str, config: Config) -> None:
@@ -409,7 +409,7 @@ class ItemTable:
         self.indexes.restart(number)
 
     def verify_pages(self, first: int = 1, count: int = VERIFY_PAGES) -> tuple[set[int], int | None]:
-        """Which of ``count`` pages from ``first`` are damaged, and the page to go on with (None: that was the end).
+        """Return the damaged pages among ``count`` from ``first``, and the next page to check, or None at the end.
 
         Reads the file, not SQLite's cache. Blocks; for the worker, like :meth:`checkpoint`.
         """
@@ -441,7 +441,7 @@ class ItemTable:
 
 
 def _replacement(number: int, rows: Iterable[Row], after: Position | None, last: Position | None) -> list[_Statement]:
-    """What makes ``rows`` the only ones of a group in a range; raises :class:`CorruptItem`."""
+    """Return the changes that make ``rows`` the only ones of a group in a range; may raise :class:`CorruptItem`."""
     delete = "DELETE FROM items WHERE grp = ?"
     values: list[Any] = [number]
     for comparison, bound in ((">", after), ("<=", last)):
@@ -456,7 +456,7 @@ def _replacement(number: int, rows: Iterable[Row], after: Position | None, last:
 
 
 def _statement(place: _Place, lsn: int, body: bytes | None) -> _Statement:
-    """What the newest change makes of a row."""
+    """Return the statement that writes a row's newest change."""
     if body is None:
         return _DELETE, place
     return _PUT, (*place, lsn, item_checksum(place[2], place[3], body, lsn), body)

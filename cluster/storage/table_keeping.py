@@ -52,7 +52,10 @@ class TableKeeping:
         return self.attempt(self._items.commit)
 
     async def make_durable(self) -> bool:
-        """Whether what was committed is durable now. A failed fsync leaves a file of which nobody knows what it holds."""
+        """Make the committed items durable, and return True on success.
+
+        After a failed fsync the file's contents are unknown.
+        """
         try:
             await self._log.in_worker(self._items.make_durable)
         except OSError as error:

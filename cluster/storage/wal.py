@@ -34,7 +34,7 @@ MOVE_BYTES = 8 * 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """What a log holds: its sound ``records`` in the order of writing.
+    """The contents of a log: its sound ``records`` in the order of writing.
 
     ``lost``: groups that may have lost promises or entries to damage; ``all_lost``: any group that was ever hosted here may have.
     ``notes``: what was found, for people. ``absent``: there is no log at all.
@@ -258,7 +258,7 @@ class Wal:
             self._carry_out(move)
 
     def _moves(self, keep_after: Mapping[str, int]) -> Iterable[_Move]:
-        """What can be won by copying the groups that hold back most, then also the next ones, and so on to all."""
+        """Estimate the gain from copying the group that holds back most, then the next one too, and so on."""
         held = {
             group: min(number for number, segment in self._segments.items() if segment.last.get(group, 0) > after)
             for group, after in keep_after.items()

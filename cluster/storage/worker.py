@@ -1,4 +1,4 @@
-"""Where a storage node does its blocking work: one thread, so that the event loop never waits for a disk (shell)."""
+"""A thread for a storage node's blocking work, so that the event loop never waits for a disk (shell)."""
 
 import asyncio
 import contextlib
@@ -16,7 +16,7 @@ class Worker(Protocol):
     """Runs blocking work for one node, in the order of the calls, off the event loop."""
 
     async def run(self, work: Callable[[], T]) -> T:
-        """What ``work`` returns (or raises), once everything asked for earlier is done."""
+        """Run ``work`` after all earlier work, and return its result or raise its exception."""
         ...
 
     async def close(self) -> None:

@@ -26,7 +26,10 @@ class Intent(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Evaluated(NamedTuple):
-    """What an action would do. ``size``: the larger of the item before and after, as DynamoDB counts bytes."""
+    """The effect that an action would have.
+
+    ``size`` is the larger of the item before and after, in DynamoDB's bytes.
+    """
 
     reason: Reason
     size: int = 0
@@ -49,7 +52,7 @@ def evaluate_action(evaluate: Evaluate, request: WriteRequest, table: Table, sto
 
 
 def applies(intent: Intent, committed: Collection[str]) -> bool:
-    """Whether the intent changes its item, given the stamps that its attempt committed with.
+    """Return True if the intent changes its item, given the stamps that its attempt committed with.
 
     A prepare that arrives again after the commit leaves an intent with a new stamp, so no write happens twice.
     """

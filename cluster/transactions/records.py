@@ -41,7 +41,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
 
 
 def place_of(token: str) -> Position:
-    """Where the record of a token is."""
+    """Return the position of a token's record."""
     return system_place(KIND, key_hash(token.encode()), token.encode())
 
 

@@ -165,7 +165,7 @@ class Connections:
         self._formats = Formats(())
 
     def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
-        """Whom to give what comes, and to tell what is lost."""
+        """Set the receiver of incoming frames and of lost connections."""
         self._arrive, self._lost, self._formats = arrive, lost, formats
 
     def connected(self) -> frozenset[str]:

@@ -128,5 +128,5 @@ def decode_hello(payload: bytes) -> Hello:
 
 
 def proof(secret: bytes, side: str, zone: str, challenge: bytes, nonce: bytes) -> bytes:
-    """What only a holder of ``secret`` can say; ``side`` (dial or accept) keeps a proof from being played back."""
+    """Return a proof of holding ``secret``. ``side`` (dial or accept) keeps it from being replayed."""
     return hmac.digest(secret, b"\0".join((side.encode(), zone.encode(), challenge, nonce)), "sha256")

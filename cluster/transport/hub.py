@@ -1,4 +1,4 @@
-"""How components reach each other, whether or not a zone's border lies between them (shell).
+"""Deliver messages between components, within a zone or across zones (shell).
 
 A component sends to a component by name; where that lives is the hub's business. Faults act here, on the path from sender
 to receiver, whether or not the path has a socket in it. Between zones frames are taken by a :class:`Carrier`: connections
@@ -39,26 +39,26 @@ MAX_HELD = 10_000
 
 
 class Fate(NamedTuple):
-    """What the faults make of one message: lost, or late by so much."""
+    """The effect of the faults on one message: a loss, or a delay."""
 
     lost: bool = False
     delay_seconds: float = 0.0
 
 
 class Paths(Protocol):
-    """What a hub asks the installed faults."""
+    """A hub's interface to the installed faults."""
 
     def fate(self, sender: str, receiver: str) -> Fate:
         """The fate of one message about to be sent."""
         ...
 
     def severed(self, sender: str, receiver: str) -> bool:
-        """Whether nothing passes from ``sender`` to ``receiver``."""
+        """Return True if nothing passes from ``sender`` to ``receiver``."""
         ...
 
     @property
     def quiet(self) -> bool:
-        """Whether no fault is installed: nothing needs to be asked then."""
+        """True if no fault is installed, so that none needs to be checked."""
         ...
 
 
@@ -73,7 +73,7 @@ class _NoFaults:
 
 
 class Carrier(Protocol):
-    """What takes frames from one zone to the others, each at most once, or loses them."""
+    """The transport that takes frames to other zones, each at most once."""
 
     def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
         """Call ``arrive`` for what comes; ``lost`` with a zone (None: it was nobody's yet) that is cut off, and why.
@@ -280,7 +280,7 @@ class Hub:
             loop.call_later(LOOK_SECONDS, self._look, loop)
 
     def _hindered(self, frame: Frame) -> bool:
-        """Whether a pause holds the frame, or a fault loses or delays it."""
+        """Return True if a pause holds the frame, or a fault loses or delays it."""
         if self._held and self._hold(frame.sender, self._send, frame):
             return True
         fate = self._paths.fate(frame.sender, frame.receiver)
@@ -407,7 +407,7 @@ class Hub:
     # --- the carrier's side ---------------------------------------------------------------------------------------------
 
     def _cut_off(self, zone: str | None, reason: str) -> None:
-        """What was asked of a zone that is gone has an unknown outcome."""
+        """Fail the requests to a zone that is gone, with an unknown outcome."""
         self.refusals[reason] += 1
         if zone is not None:
             self._leaving.pop(zone, None)

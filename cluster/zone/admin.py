@@ -23,7 +23,7 @@ from cluster.zone.http import admin_app, exposition
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class ZoneAdmin:
-    """What a zone says of itself. ``zone_of``: where each component of the region is."""
+    """A zone's reports on its own state. ``zone_of`` maps each component of the region to its zone."""
 
     config: ClusterConfig
     zone: Zone
@@ -81,7 +81,7 @@ class ZoneAdmin:
         return [{**dataclasses.asdict(comparison), "clean": comparison.clean} for comparison in found]
 
     def unready(self) -> str | None:
-        """Why this zone cannot serve everything yet; None when it can."""
+        """Return the reason why this zone cannot serve everything yet, or None if it can."""
         wanted = {table.name for table in self.config.tables if self.config.region in self.config.regions_of(table)}
         if not wanted <= self.memds.names():
             return f"tables are being created: {', '.join(sorted(wanted - self.memds.names()))}"
@@ -104,7 +104,7 @@ class ZoneAdmin:
         return None
 
     def state(self) -> dict[str, Any]:
-        """What runs here, and the view of every replica."""
+        """Return the components that run here, and the view of every replica."""
         nodes = self.components.nodes()
         return {
             "zone": self.zone.name,

@@ -57,11 +57,11 @@ class ZoneComponents:
         return {name: node for name in self.node_names if (node := self.node(name)) is not None}
 
     def up(self, name: str) -> bool:
-        """Whether a component runs (a paused one does)."""
+        """Return True if a component runs, even if it is paused."""
         return name in self._running
 
     def refused(self) -> bool:
-        """Whether the disk of any node refuses to open: waiting alone does not help."""
+        """Return True if any node's disk cannot be opened, which waiting alone does not fix."""
         return bool(self._refused)
 
     async def start(self, name: str) -> None:

@@ -1,4 +1,4 @@
-"""What installing and removing a fault does to the components of a zone, beyond changing the answers to questions (shell)."""
+"""The actions on a zone's components when a fault is installed or removed (shell)."""
 
 import logging
 

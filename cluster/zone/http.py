@@ -1,4 +1,4 @@
-"""What the store's small HTTP servers have in common: how they listen, who may ask, and the pages of faults and metrics (shell)."""
+"""Code that the store's small HTTP servers share: listening, authorization, and the pages of faults and metrics (shell)."""
 
 import asyncio
 import hmac

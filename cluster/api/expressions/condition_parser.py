@@ -48,7 +48,7 @@ Node = Operand | Condition
 
 @dataclass(slots=True)
 class _Group:
-    """What has been read since the parenthesis at ``opened``: finished parts of an OR, of its last AND, and pending NOTs."""
+    """The parser's state since the parenthesis at ``opened``: finished parts of an OR, of its last AND, and pending NOTs."""
 
     opened: int
     any_of: list[Condition] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""What a condition means: the nodes of a parsed condition, each able to check its operands and to decide (pure)."""
+"""The nodes of a parsed condition, each of which checks its operands and evaluates itself (pure)."""
 
 from typing import Protocol
 
@@ -33,7 +33,7 @@ class Condition(Protocol):
     """Something that is true or false of an item."""
 
     def holds(self, item: Item, scope: Scope, /) -> bool:
-        """Whether it is true of ``item``."""
+        """Return True if the condition holds for ``item``."""
         ...
 
     def check(self, scope: Scope, /) -> None:
@@ -204,7 +204,7 @@ class Exists(msgspec.Struct, frozen=True):
     wanted: bool
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """Whether there is (not) a value."""
+        """Return True if the value exists, or is missing, as required."""
         return (self.path.read(item, scope) is not None) is self.wanted
 
     def check(self, _scope: Scope, /) -> None:

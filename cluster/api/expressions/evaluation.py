@@ -1,4 +1,4 @@
-"""What a write makes of an item: the condition, the update, the limits (pure). The leader's half of the API."""
+"""Apply a write to an item on the leader: its condition, its update and the limits (pure)."""
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.updates import Update

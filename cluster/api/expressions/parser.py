@@ -1,4 +1,4 @@
-"""What all expressions have in common: reading tokens one by one, paths, reserved words, and a limit on nesting (pure)."""
+"""Parsing that all expressions share: tokens, paths, reserved words, and a limit on nesting (pure)."""
 
 from cluster.api.expressions.paths import Path
 from cluster.api.expressions.tokens import Expression, Token, TokenKind

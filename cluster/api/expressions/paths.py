@@ -13,7 +13,7 @@ Steps = tuple[str | int, ...]
 
 
 class Scope(msgspec.Struct, frozen=True):
-    """What ``#name`` and ``:value`` stand for in one request."""
+    """The meanings of ``#name`` and ``:value`` in one request."""
 
     names: dict[str, str]
     values: dict[str, Value]

@@ -1,4 +1,4 @@
-"""Which parts of an item an answer shows (pure)."""
+"""Select the parts of an item that a response shows (pure)."""
 
 from typing import Any
 

@@ -10,7 +10,7 @@ MAX_BYTES = 4096
 
 
 class TokenKind(Enum):
-    """What a token is."""
+    """The kind of a token."""
 
     NAME = auto()
     NAME_REFERENCE = auto()

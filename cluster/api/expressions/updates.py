@@ -1,4 +1,4 @@
-"""What an update does to an item: SET, REMOVE, ADD, DELETE (pure).
+"""Apply an update to an item: SET, REMOVE, ADD, DELETE (pure).
 
 Every right-hand side is computed from the item as it was; then the changes are made to a copy.
 """
@@ -184,7 +184,7 @@ class Update(msgspec.Struct, frozen=True):
 
     @property
     def only_removes(self) -> bool:
-        """Whether it has nothing but REMOVE and DELETE."""
+        """True if the update has only REMOVE and DELETE."""
         return not self.assignments and not any(change.add for change in self.changes)
 
     def paths(self, scope: Scope) -> list[Steps]:
@@ -232,7 +232,7 @@ def _order(steps: Steps) -> list[tuple[int, int, str]]:
 
 
 def _container(item: Item, steps: Steps) -> dict[str, Any] | list[Any] | None:
-    """What holds the last step: a map's fields or a list's members."""
+    """Return the container of the path's last step: a map's fields or a list's members."""
     holder: Any = item
     for step, following in pairwise(steps):
         inside = isinstance(step, int)

@@ -43,7 +43,7 @@ def compare(left: Value, right: Value) -> int | None:
 
 
 def size(value: Value) -> int | None:
-    """What ``size(path)`` is: UTF-16 units of a text, bytes or members; None for types without a size."""
+    """Return ``size(path)``: the UTF-16 units of a text, its bytes or its members, or None for types without a size."""
     ((kind, inner),) = value.items()
     if kind == "B":
         return len(decode_binary(inner))
@@ -53,7 +53,7 @@ def size(value: Value) -> int | None:
 
 
 def contains(value: Value, operand: Value) -> bool:
-    """Whether a text has a part, a set a member, or a list an element."""
+    """Return True if a text contains a substring, a set a member, or a list an element."""
     ((kind, inner),) = value.items()
     if kind == "L":
         return any(same(member, operand) for member in inner)
@@ -66,7 +66,7 @@ def contains(value: Value, operand: Value) -> bool:
 
 
 def begins_with(value: Value, prefix: Value) -> bool:
-    """Whether a text or binary begins with another."""
+    """Return True if a text or binary begins with another."""
     if "S" in value and "S" in prefix:
         return bool(value["S"].startswith(prefix["S"]))
     return "B" in value and "B" in prefix and decode_binary(value["B"]).startswith(decode_binary(prefix["B"]))

@@ -25,7 +25,7 @@ async def find(call: Call, table_name: str, name: str) -> tuple[Table, Index]:
 
 
 def fetches(table: Table, index: Index, select: str, shown: Collection[str], filtered: Collection[str]) -> bool:
-    """Whether the table's items are needed for the attributes that are shown or filtered. Only a local index fetches them."""
+    """Return True if the attributes to show or filter need the table's items. Only a local index fetches them."""
     if index.projection == "ALL":
         return False
     held = {*key_names(table, index), *index.included}

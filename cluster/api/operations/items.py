@@ -85,7 +85,7 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 
 
 def updated_paths(table: Table, bound: binding.Bound) -> list[Steps]:
-    """What an update changes; raises Invalid when that is part of the key."""
+    """Return the paths that an update changes; raise Invalid if one is part of the key."""
     paths = bound.update.paths(bound.scope) if bound.update else []
     keys = {attribute.name for attribute in key_attributes(table)}
     for steps in paths:

@@ -38,7 +38,7 @@ _PAGE_BYTES = 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """How a page is asked for, whatever it is a page of."""
+    """The paging parameters that queries and scans share."""
 
     name: str
     mode: str

@@ -1,4 +1,4 @@
-"""What is attached to a table: its tags, its policy, its backups and its streaming destinations (shell)."""
+"""Operations on a table's tags, policy, backups and streaming destinations (shell)."""
 
 from typing import Any
 from zlib import crc32

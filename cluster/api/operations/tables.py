@@ -85,7 +85,7 @@ def _replicas(replication: Replication | None) -> dict[str, Any]:
 
 
 async def describe_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """What is known of a table."""
+    """Describe a table."""
     table = await call.definition(table_name(parameters))
     return {"Table": description(call, table, await call.store.sizes(table))}
 

@@ -35,7 +35,7 @@ async def update(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 
 
 async def describe(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Whether it is enabled, and for which attribute."""
+    """Report whether time to live is enabled, and for which attribute."""
     attribute = (await call.definition(table_name(parameters))).ttl_attribute
     if attribute is None:
         return {"TimeToLiveDescription": {"TimeToLiveStatus": "DISABLED"}}

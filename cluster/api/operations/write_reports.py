@@ -1,4 +1,4 @@
-"""What a write reports on request: ConsumedCapacity with its indexes, and ItemCollectionMetrics (shell)."""
+"""A write's optional reports: ConsumedCapacity with its indexes, and ItemCollectionMetrics (shell)."""
 
 from collections.abc import Iterable
 from math import ceil
@@ -32,7 +32,7 @@ def consumed(writes: Iterable[tuple[Table, WriteResult]], mode: str, *, times: i
 
 
 def wants_collections(parameters: dict[str, Any]) -> bool:
-    """Whether the request asks for ItemCollectionMetrics; raises Invalid."""
+    """Return True if the request asks for ItemCollectionMetrics; raise Invalid for a wrong value."""
     return choice(parameters, "ReturnItemCollectionMetrics", ("SIZE", "NONE"), "NONE") == "SIZE"
 
 
