@@ -28,7 +28,7 @@ from cluster.config.loopback import load_topology
 from cluster.config.topology import Address, Router, Topology, gateways
 from cluster.contract.formats import Formats
 from cluster.control.catalogue import catalogue_table
-from cluster.control.healing import Patience
+from cluster.control.healing import HealingTimeouts
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.node.settings import NodeSettings
@@ -192,7 +192,7 @@ class ZoneProcess:
             nodes=tuple(node for node in self._zone_of if "-node-" in node),
             admission=config.admission,
             configured_tables=tuple(table.name for table in config.tables),
-            patience=Patience(**config.healing.model_dump()),
+            patience=HealingTimeouts(**config.healing.model_dump()),
             scrub=ScrubSettings(**config.scrub.model_dump()),
             splits=config.splits,
         )
@@ -300,9 +300,9 @@ class ZoneProcess:
             tasks.create_task(self.components.watch())
             tasks.create_task(self.keep_tables())
             if ready is not None:
-                tasks.create_task(self._tell_ready(ready))
+                tasks.create_task(self._report_ready(ready))
 
-    async def _tell_ready(self, ready: asyncio.Event) -> None:
+    async def _report_ready(self, ready: asyncio.Event) -> None:
         while (reason := self.admin.unready()) is not None:
             logger.debug("%s is not ready: %s", self.zone.name, reason)
             await asyncio.sleep(READY_LOOK_SECONDS)

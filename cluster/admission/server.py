@@ -22,10 +22,10 @@ class AdmissionServer:
         self.grants = Counts("store_admission_grants", "Grants of tokens to routers", ())
         hub.attach(name, self)
 
-    def told(self, sender: str, body: Body) -> None:
+    def on_message(self, sender: str, body: Body) -> None:
         """It takes only questions."""
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
         """A grant for a router's report."""
         if not isinstance(body, WantTokens):
             return Refused(ErrorKind.INTERNAL, "not a request for admission control")

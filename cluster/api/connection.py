@@ -331,9 +331,9 @@ class Connection(asyncio.Protocol):
             raise
 
     def _hand_back(self, answer: bytes | None) -> None:
-        self._owner.loop.call_soon(self._told, answer)
+        self._owner.loop.call_soon(self._on_result, answer)
 
-    def _told(self, answer: bytes | None) -> None:
+    def _on_result(self, answer: bytes | None) -> None:
         """Handle the result of a request that was begun without a task."""
         request, self._begun = self._begun, None
         if request is None:

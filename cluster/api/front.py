@@ -177,7 +177,7 @@ class Front:
         except ApiError as told:
             error = told
         except Exception as trouble:  # noqa: BLE001  # whatever happens, the customer gets an answer
-            error = self._told(trouble, call, operation)
+            error = self._to_api_error(trouble, call, operation)
         except asyncio.CancelledError:
             self._seen.answered(request_id, 500, "cut_off", time.perf_counter() - started)
             raise
@@ -209,7 +209,7 @@ class Front:
         """The store's refusal of a request for one item of ``table``."""
         call = self._call(request)
         call.table = table
-        told = self._told(error, call, OPERATIONS[operation_name(request.headers["x-amz-target"])])
+        told = self._to_api_error(error, call, OPERATIONS[operation_name(request.headers["x-amz-target"])])
         return told, self._response(told.meaning.status, _encode(told.body()), call.via, request_id=request_id)
 
     async def _run(
@@ -267,7 +267,7 @@ class Front:
             call.table = named if isinstance(named, str) else ""
             raise ApiError(by_status(status))
 
-    def _told(self, trouble: Exception, call: Call, operation: Operation | None) -> ApiError:
+    def _to_api_error(self, trouble: Exception, call: Call, operation: Operation | None) -> ApiError:
         """An exception in the customer's words."""
         if isinstance(trouble, StoreError):
             call.via = trouble.via

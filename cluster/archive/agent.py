@@ -181,7 +181,7 @@ class ArchiveAgent:
                         break
         except (ArchiveUnavailable, TimeoutError) as error:
             chain.unavailable(self._clock())
-            self._tell(str(error) or "the archive took too long")
+            self._log_refusal(str(error) or "the archive took too long")
             return False
         except Damage as damage:
             chain.mismatched(self._clock())
@@ -191,7 +191,7 @@ class ArchiveAgent:
             )
         return True
 
-    def _tell(self, problem: str | None) -> None:
+    def _log_refusal(self, problem: str | None) -> None:
         """Log once when the archive refuses, and once when it takes again."""
         if (problem is not None) is self._refused:
             return
@@ -213,7 +213,7 @@ class ArchiveAgent:
                 await self._verify(source, chain, key)
             case _:
                 return
-        self._tell(None)
+        self._log_refusal(None)
 
     # --- the three things to do -----------------------------------------------------------------------------------------
 

@@ -28,38 +28,38 @@ Position = tuple[int, bytes, bytes]
 """A row's place: ring position, partition key, sort key; the order of rows is the order of these."""
 
 
-class Said(msgspec.Struct, frozen=True, tag=True, array_like=True, gc=False):
+class Payload(msgspec.Struct, frozen=True, tag=True, array_like=True, gc=False):
     """Base of everything that components say."""
 
 
 # --- tells --------------------------------------------------------------------------------------------------------------
 
 
-class Replicate(Said, frozen=True):
+class Replicate(Payload, frozen=True):
     """Messages of many groups from one storage node to another: ``(group, message)``."""
 
     messages: tuple[tuple[str, PeerMessage], ...]
 
 
-class RoutesChanged(Said, frozen=True):
+class RoutesChanged(Payload, frozen=True):
     """The catalogue may have changed: ask for the routes now and not at the next second."""
 
 
-class TableNow(Said, frozen=True):
+class TableNow(Payload, frozen=True):
     """The current state of a table in MemDS."""
 
     name: str
     table: Table | None
 
 
-class DropReplica(Said, frozen=True):
+class DropReplica(Payload, frozen=True):
     """From a group's leader: the receiver is no member as of ``config_lsn``, and need not keep its replica."""
 
     group: str
     config_lsn: int
 
 
-class NodeReport(Said, frozen=True):
+class NodeReport(Payload, frozen=True):
     """A storage node to autoadmin, every second: how many replicas it holds, and how long its fsyncs took lately (mean, seconds)."""
 
     node: str
@@ -68,7 +68,7 @@ class NodeReport(Said, frozen=True):
     fsync_seconds: float
 
 
-class FleetNow(Said, frozen=True):
+class FleetNow(Payload, frozen=True):
     """autoadmin to every storage node: who is alive, who is slow: ``(node, zone, alive, slow, groups)``.
 
     ``catalogue``: the members of the catalogue's own group, as of the change at LSN ``config_lsn``: no route tells of them.
@@ -83,14 +83,14 @@ class FleetNow(Said, frozen=True):
     """At the same time as ``move``, which is all that an older node reads."""
 
 
-class Damaged(Said, frozen=True):
+class Damaged(Payload, frozen=True):
     """A replica to its group's leader: the row stored at ``place`` here does not match its checksum."""
 
     group: str
     place: Position
 
 
-class MembersAre(Said, frozen=True):
+class MembersAre(Payload, frozen=True):
     """A group's leader to autoadmin: these are the members since ``config_lsn``; repeated until the routes say so."""
 
     table: str
@@ -102,7 +102,7 @@ class MembersAre(Said, frozen=True):
 # --- asks ---------------------------------------------------------------------------------------------------------------
 
 
-class ReadItem(Said, frozen=True):
+class ReadItem(Payload, frozen=True):
     """One item; ``strong``: only from the leader under its lease. Answered by :class:`ItemIs`.
 
     ``position``: the key's place on the ring, if the asker has looked already.
@@ -114,7 +114,7 @@ class ReadItem(Said, frozen=True):
     position: int | None = None
 
 
-class Overwrite(Said, frozen=True):
+class Overwrite(Payload, frozen=True):
     """Whatever is there, the item at ``position`` of the ring is ``body`` from now on (None: there is none).
 
     Answered by :class:`Written`, which shows nothing.
@@ -126,7 +126,7 @@ class Overwrite(Said, frozen=True):
     body: bytes | None
 
 
-class ReadRange(Said, frozen=True, kw_only=True):
+class ReadRange(Payload, frozen=True, kw_only=True):
     """Items of one partition key. Answered by :class:`ItemsAre`."""
 
     group: str
@@ -138,7 +138,7 @@ class ReadRange(Said, frozen=True, kw_only=True):
     after: bytes | None
 
 
-class ReadPage(Said, frozen=True, kw_only=True):
+class ReadPage(Payload, frozen=True, kw_only=True):
     """Items of one partition in ring order. Answered by :class:`ItemsAre`."""
 
     group: str
@@ -148,21 +148,21 @@ class ReadPage(Said, frozen=True, kw_only=True):
     segment: Segment = WHOLE_RING
 
 
-class CountItems(Said, frozen=True):
+class CountItems(Payload, frozen=True):
     """Count a slice of a partition. Answered by :class:`Counted`."""
 
     group: str
     after: ItemKey | None
 
 
-class Counted(Said, frozen=True):
+class Counted(Payload, frozen=True):
     """The sizes of a slice, and its last key unless the partition ends there."""
 
     sizes: Sizes
     last: ItemKey | None
 
 
-class ReadIndex(Said, frozen=True):
+class ReadIndex(Payload, frozen=True):
     """About ``max_bytes`` of one partition's rows in the index with the id ``index``. Answered by :class:`IndexRowsAre`."""
 
     group: str
@@ -176,13 +176,13 @@ class ReadIndex(Said, frozen=True):
         return self.wanted.strong
 
 
-class WhatIndexes(Said, frozen=True):
+class WhatIndexes(Payload, frozen=True):
     """A request for the indexes that a replica has completed. Answered by :class:`IndexesAre`."""
 
     group: str
 
 
-class WriteItem(Said, frozen=True):
+class WriteItem(Payload, frozen=True):
     """Evaluate and replicate one write. Answered by :class:`Written`, :class:`ConditionFalse` or :class:`WriteInvalid`."""
 
     group: str
@@ -190,7 +190,7 @@ class WriteItem(Said, frozen=True):
     request: WriteRequest
 
 
-class FetchSnapshot(Said, frozen=True):
+class FetchSnapshot(Payload, frozen=True):
     """A part of a partition, for a replica that is too far behind.
 
     ``after`` is the last row's position; without ``items`` only the members
@@ -202,7 +202,7 @@ class FetchSnapshot(Said, frozen=True):
     items: bool = True
 
 
-class HostReplica(Said, frozen=True):
+class HostReplica(Payload, frozen=True):
     """A group's leader to a node: keep a replica of ``group``, which will be taught the log and become ``member``.
 
     ``members`` since ``config_lsn`` are those of today. A sound replica that is there already is kept. Answered by :class:`Hosting`.
@@ -215,7 +215,7 @@ class HostReplica(Said, frozen=True):
     config_lsn: int
 
 
-class WhatDigest(Said, frozen=True):
+class WhatDigest(Payload, frozen=True):
     """A request for the digest of ``group`` at the marker ``lsn``.
 
     With ``anew``, the log ends there and it is taken now.
@@ -228,7 +228,7 @@ class WhatDigest(Said, frozen=True):
     anew: bool = False
 
 
-class WhatPrints(Said, frozen=True):
+class WhatPrints(Payload, frozen=True):
     """The rows of one bucket of ``group`` after a position, as they are now. Answered by :class:`PrintsAre`."""
 
     group: str
@@ -236,7 +236,7 @@ class WhatPrints(Said, frozen=True):
     after: Position | None
 
 
-class WhatRow(Said, frozen=True):
+class WhatRow(Payload, frozen=True):
     """The row at ``place`` as it is stored, once everything up to ``at_least`` is applied (or time is up). Answered by :class:`RowIs`."""
 
     group: str
@@ -244,38 +244,38 @@ class WhatRow(Said, frozen=True):
     at_least: int
 
 
-class WhatCommitted(Said, frozen=True):
+class WhatCommitted(Payload, frozen=True):
     """From a follower to its leader. Answered by :class:`CommittedIs` or :class:`NotLeader`."""
 
     group: str
 
 
-class CommittedIs(Said, frozen=True):
+class CommittedIs(Payload, frozen=True):
     """The position up to which the leader's log is committed."""
 
     committed: Committed
 
 
-class WhatRoutes(Said, frozen=True):
+class WhatRoutes(Payload, frozen=True):
     """All tables, unless the answerer's version is ``known``. Answered by :class:`Routes`."""
 
     known: int
 
 
-class LookUp(Said, frozen=True):
+class LookUp(Payload, frozen=True):
     """A router to MemDS: a table's name for each request that hit or missed the cache. Answered by :class:`LookedUp`."""
 
     hits: list[str]
     misses: list[str]
 
 
-class LookedUp(Said, frozen=True):
+class LookedUp(Payload, frozen=True):
     """The tables by name."""
 
     tables: dict[str, Table | None]
 
 
-class WantTokens(Said, frozen=True):
+class WantTokens(Payload, frozen=True):
     """A router to admission control, at ``sent_at`` on its own clock. Answered by :class:`Grant`.
 
     ``used``: units since its last report. ``demand``: units a second, throttled ones included.
@@ -290,7 +290,7 @@ class WantTokens(Said, frozen=True):
     level: float
 
 
-class Grant(Said, frozen=True):
+class Grant(Payload, frozen=True):
     """For a limited time the router may spend this ``share`` of the table's tokens (``level``) and of their refill (``rate``)."""
 
     share: float
@@ -298,7 +298,7 @@ class Grant(Said, frozen=True):
     level: float
 
 
-class WhatTable(Said, frozen=True):
+class WhatTable(Payload, frozen=True):
     """One table. Answered by :class:`TableNow`."""
 
     name: str
@@ -307,13 +307,13 @@ class WhatTable(Said, frozen=True):
 # --- answers ------------------------------------------------------------------------------------------------------------
 
 
-class ItemIs(Said, frozen=True):
+class ItemIs(Payload, frozen=True):
     """The stored item, or None."""
 
     body: bytes | None
 
 
-class ItemsAre(Said, frozen=True):
+class ItemsAre(Payload, frozen=True):
     """Stored items in the order asked for; ``more``: there are further ones."""
 
     bodies: tuple[bytes, ...]
@@ -328,20 +328,20 @@ class IndexRow(msgspec.Struct, frozen=True, array_like=True, gc=False):
     body: bytes
 
 
-class IndexRowsAre(Said, frozen=True):
+class IndexRowsAre(Payload, frozen=True):
     """Rows in the order asked for; ``more``: there are further ones."""
 
     rows: tuple[IndexRow, ...]
     more: bool
 
 
-class IndexesAre(Said, frozen=True):
+class IndexesAre(Payload, frozen=True):
     """Items and bytes of each complete index, by its id."""
 
     sizes: dict[str, tuple[int, int]]
 
 
-class Written(Said, frozen=True):
+class Written(Payload, frozen=True):
     """The write is committed; the item before and after, if the request shows them."""
 
     old: bytes | None
@@ -349,13 +349,13 @@ class Written(Said, frozen=True):
     updated: tuple[str, ...]
 
 
-class ConditionFalse(Said, frozen=True):
+class ConditionFalse(Payload, frozen=True):
     """The condition of the write is false on this item."""
 
     body: bytes | None
 
 
-class WriteInvalid(Said, frozen=True):
+class WriteInvalid(Payload, frozen=True):
     """The write cannot be applied to the item as it is."""
 
     message: str
@@ -372,7 +372,7 @@ class Row(msgspec.Struct, frozen=True, array_like=True, gc=False):
     body: bytes
 
 
-class SnapshotPart(Said, frozen=True):
+class SnapshotPart(Payload, frozen=True):
     """Rows as of ``lsn`` or a little later; ``lsn`` and ``config`` are what the *first* part of a snapshot counts for."""
 
     lsn: int
@@ -390,7 +390,7 @@ class Bucket(msgspec.Struct, frozen=True, array_like=True):
     damaged: int
 
 
-class DigestIs(Said, frozen=True):
+class DigestIs(Payload, frozen=True):
     """The items of a group as of ``lsn``: the buckets that have rows, in order."""
 
     lsn: int
@@ -411,34 +411,34 @@ class Print(msgspec.Struct, frozen=True, array_like=True):
     sound: bool
 
 
-class PrintsAre(Said, frozen=True):
+class PrintsAre(Payload, frozen=True):
     """Rows of a bucket in order; ``more``: there are further ones."""
 
     prints: tuple[Print, ...]
     more: bool
 
 
-class RowIs(Said, frozen=True):
+class RowIs(Payload, frozen=True):
     """The row that is stored as of ``applied``, sound or not; None: there is none."""
 
     row: Row | None
     applied: int
 
 
-class Routes(Said, frozen=True):
+class Routes(Payload, frozen=True):
     """The catalogue at ``version``; ``tables`` is None when the asker knows this version already."""
 
     version: int
     tables: tuple[Table, ...] | None
 
 
-class Hosting(Said, frozen=True):
+class Hosting(Payload, frozen=True):
     """The replica is there; ``born`` tells its life from earlier ones on the same node."""
 
     born: int
 
 
-class NotLeader(Said, frozen=True):
+class NotLeader(Payload, frozen=True):
     """Only the leader may answer this; ``leader`` is who this replica believes it to be."""
 
     leader: str | None
@@ -447,7 +447,7 @@ class NotLeader(Said, frozen=True):
     """The partition was split, and these hold its keys now."""
 
 
-class Refused(Said, frozen=True):
+class Refused(Payload, frozen=True):
     """The node could not or would not."""
 
     kind: ErrorKind
@@ -464,7 +464,7 @@ class CopyProgress(msgspec.Struct, frozen=True, array_like=True):
     after: Position | None
 
 
-class WhatToCopy(Said, frozen=True):
+class WhatToCopy(Payload, frozen=True):
     """From the leader of ``child`` to that of its parent ``group``. Answered by :class:`RowsToCopy`."""
 
     group: str
@@ -472,7 +472,7 @@ class WhatToCopy(Said, frozen=True):
     progress: CopyProgress | None
 
 
-class RowsToCopy(Said, frozen=True):
+class RowsToCopy(Payload, frozen=True):
     """Bodies by place (None: deleted). ``final``: the parent is sealed, and nothing follows.
 
     Unless ``sliced_after`` is None, they include every row from there to ``progress.after``.
@@ -484,13 +484,13 @@ class RowsToCopy(Said, frozen=True):
     final: bool
 
 
-class WhetherFilled(Said, frozen=True):
+class WhetherFilled(Payload, frozen=True):
     """From a sealed parent to a successor. Answered by :class:`Filled` or :class:`NotLeader`."""
 
     group: str
 
 
-class Filled(Said, frozen=True):
+class Filled(Payload, frozen=True):
     """The partition needs its parent no longer."""
 
 
@@ -500,7 +500,7 @@ SplitRequest = WhatToCopy | WhetherFilled
 # --- transactions -------------------------------------------------------------------------------------------------------
 
 
-class BeginTransaction(Said, frozen=True):
+class BeginTransaction(Payload, frozen=True):
     """Start an attempt, unless the token has committed. Answered by :class:`TransactionIs`."""
 
     group: str
@@ -508,7 +508,7 @@ class BeginTransaction(Said, frozen=True):
     fingerprint: bytes
 
 
-class DecideTransaction(Said, frozen=True):
+class DecideTransaction(Payload, frozen=True):
     """Commit with ``votes``, abort (no votes), or abort if abandoned (None). Answered by :class:`TransactionIs`."""
 
     group: str
@@ -516,14 +516,14 @@ class DecideTransaction(Said, frozen=True):
     votes: tuple[Vote, ...] | None
 
 
-class TransactionIs(Said, frozen=True):
+class TransactionIs(Payload, frozen=True):
     """There are ``votes`` only if the attempt has committed."""
 
     attempt: Attempt
     votes: tuple[Vote, ...]
 
 
-class PrepareIntents(Said, frozen=True):
+class PrepareIntents(Payload, frozen=True):
     """Evaluate the actions and lock their items, all or none. Answered by :class:`IntentsPrepared` or :class:`Cancelled`."""
 
     group: str
@@ -531,7 +531,7 @@ class PrepareIntents(Said, frozen=True):
     actions: tuple[tuple[ItemKey, WriteRequest], ...]
 
 
-class IntentsPrepared(Said, frozen=True):
+class IntentsPrepared(Payload, frozen=True):
     """For each action the item's size, and the item before and after if the request shows them."""
 
     stamp: str
@@ -539,7 +539,7 @@ class IntentsPrepared(Said, frozen=True):
     shown: tuple[tuple[bytes | None, bytes | None], ...]
 
 
-class FinishIntents(Said, frozen=True):
+class FinishIntents(Payload, frozen=True):
     """Remove the attempt's intents at ``positions``, and apply those whose stamp is ``committed``. Answered by :class:`Written`."""
 
     group: str
@@ -548,7 +548,7 @@ class FinishIntents(Said, frozen=True):
     committed: tuple[str, ...]
 
 
-class ReadTogether(Said, frozen=True):
+class ReadTogether(Payload, frozen=True):
     """Read items that have no intent, or only check that they are unchanged since an LSN.
 
     Answered by :class:`ItemsTogether` or :class:`Cancelled`.
@@ -559,34 +559,34 @@ class ReadTogether(Said, frozen=True):
     unchanged_since: int | None = None
 
 
-class ItemsTogether(Said, frozen=True):
+class ItemsTogether(Payload, frozen=True):
     """The stored items as of ``lsn``."""
 
     bodies: tuple[bytes | None, ...]
     lsn: int
 
 
-class Cancelled(Said, frozen=True):
+class Cancelled(Payload, frozen=True):
     """One reason for each action or key."""
 
     reasons: tuple[Reason, ...]
 
 
-class StepsForTable(Said, frozen=True):
+class StepsForTable(Payload, frozen=True):
     """From gateway to gateway. Answered by :class:`GlobalResults`."""
 
     table: str
     steps: tuple[Step, ...]
 
 
-class GlobalSteps(Said, frozen=True):
+class GlobalSteps(Payload, frozen=True):
     """From a gateway to a leader. Answered by :class:`GlobalResults`."""
 
     group: str
     steps: tuple[Step, ...]
 
 
-class GlobalResults(Said, frozen=True):
+class GlobalResults(Payload, frozen=True):
     """The result of each step."""
 
     results: Results

@@ -52,7 +52,7 @@ class Move:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Patience:
+class HealingTimeouts:
     """The times that a leader waits before it replaces a member, in seconds."""
 
     dead_after_seconds: float = 3.0
@@ -99,7 +99,7 @@ class Yield:
 Action = Teach | Forget | Change | Yield
 
 
-def bad(health: Health, fleet: Mapping[str, FleetNode], patience: Patience) -> list[str]:
+def bad(health: Health, fleet: Mapping[str, FleetNode], patience: HealingTimeouts) -> list[str]:
     """Members that are to be replaced: silent, without their past, or on a node that is called slow."""
     found = []
     for member in health.members:
@@ -110,11 +110,11 @@ def bad(health: Health, fleet: Mapping[str, FleetNode], patience: Patience) -> l
     return found
 
 
-def _gone(peer: PeerHealth, patience: Patience) -> bool:
+def _gone(peer: PeerHealth, patience: HealingTimeouts) -> bool:
     return peer.lost or peer.silent_seconds > patience.dead_after_seconds
 
 
-def state(health: Health, fleet: Mapping[str, FleetNode], patience: Patience) -> GroupState:
+def state(health: Health, fleet: Mapping[str, FleetNode], patience: HealingTimeouts) -> GroupState:
     """Return the health of the group."""
     gone = set(bad(health, fleet, patience))
     well = [member for member in health.members if member.node not in gone]
@@ -143,7 +143,7 @@ class Situation:
     fleet: Mapping[str, FleetNode]
     lacking_seconds: float
     """For how long it has had fewer storage replicas than it should."""
-    patience: Patience
+    patience: HealingTimeouts
     refuses: bool = False
     """The leader's own disk takes nothing (it is full, or gone): it answers reads, and refuses every write."""
     move: Move | None = None

@@ -97,7 +97,7 @@ class Fault(BaseModel):
         """True if the fault affects a whole region."""
         return "region" in places_of(self.kind) and not (self.zone or self.node or self.router)
 
-    def as_told(self) -> dict[str, Any]:
+    def to_json(self) -> dict[str, Any]:
         """As JSON for the process that carries it out, which is in its region."""
         return self.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"region"})
 

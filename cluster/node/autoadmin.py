@@ -62,7 +62,7 @@ class Autoadmin:
         """A storage node is alive."""
         self._fleet.take(report, self._clock())
 
-    def told(self, word: MembersAre) -> None:
+    def on_message(self, word: MembersAre) -> None:
         """A group has changed its members."""
         known = self._words.get(word.group)
         if self.leads() and (known is None or word.config_lsn > known.config_lsn):
@@ -72,10 +72,10 @@ class Autoadmin:
     async def run(self) -> None:
         """Tell the nodes of each other, and keep the catalogue true; until cancelled."""
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._keep_telling())
+            tasks.create_task(self._announce_members())
             tasks.create_task(self._keep_writing())
 
-    async def _keep_telling(self) -> None:
+    async def _announce_members(self) -> None:
         led_since: float | None = None
         while True:
             await asyncio.sleep(TELL_SECONDS)
@@ -93,7 +93,7 @@ class Autoadmin:
                     tuple(moves[1:]),
                 )
                 for node in self._nodes:
-                    self._hub.tell(self._node, node, now)
+                    self._hub.notify(self._node, node, now)
 
     def _next_moves(self, fleet: Mapping[str, FleetNode], at: float) -> list[Move]:
         """Return the moves to make now, which are recomputed every few seconds."""

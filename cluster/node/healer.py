@@ -17,7 +17,7 @@ from cluster.config.topology import zone_of
 from cluster.contract.messages import DropReplica, FleetNow, Hosting, HostReplica, MembersAre
 from cluster.contract.store import Partition
 from cluster.control import catalogue, healing
-from cluster.control.healing import FleetNode, GroupState, Move, Patience
+from cluster.control.healing import FleetNode, GroupState, HealingTimeouts, Move
 from cluster.replica.group import HostedGroup
 from cluster.replication.health import Health
 from cluster.replication.membership import Member, names, storage
@@ -107,7 +107,7 @@ class Healer:
         groups: Mapping[str, HostedGroup],
         nodes: tuple[str, ...],
         autoadmin: tuple[str, ...],
-        patience: Patience,
+        patience: HealingTimeouts,
         clock: Callable[[], float],
         metrics: HealingMetrics,
         refuses: Callable[[], bool] = lambda: False,
@@ -170,7 +170,7 @@ class Healer:
     def _consider(self, group: HostedGroup, health: Health, fleet: Mapping[str, FleetNode], at: float) -> None:
         memory = self._memory.setdefault(group.name, _Memory())
         self._note(group, memory, healing.state(health, fleet, self._patience), health, at)
-        self._tell(group, memory, at)
+        self._report_members(group, memory, at)
         if group.name in self._busy:
             return
         situation = healing.Situation(
@@ -222,14 +222,14 @@ class Healer:
         degraded = at - memory.degraded_since if memory.degraded_since is not None else 0.0
         self._metrics.state_is(group.name, state, degraded)
 
-    def _tell(self, group: HostedGroup, memory: _Memory, at: float) -> None:
+    def _report_members(self, group: HostedGroup, memory: _Memory, at: float) -> None:
         replica, partition = group.replica, group.partition
         if group.name == catalogue.GROUP or replica.config_lsn <= partition.epoch or at - memory.told_at < TELL_SECONDS:
             return
         memory.told_at = at
         word = MembersAre(group.table.name, group.name, replica.members, replica.config_lsn)
         for node in self._autoadmin:
-            self._hub.tell(self._node, node, word)
+            self._hub.notify(self._node, node, word)
 
     # --- carrying out ---------------------------------------------------------------------------------------------------
 
@@ -288,7 +288,7 @@ class Healer:
 
     def _drop_at(self, group: HostedGroup, node: str) -> None:
         if group.name != catalogue.GROUP or node not in group.partition.replicas:
-            self._hub.tell(self._node, node, DropReplica(group.name, group.replica.config_lsn))
+            self._hub.notify(self._node, node, DropReplica(group.name, group.replica.config_lsn))
 
 
 def order_of(partition: Partition) -> tuple[str, ...]:

@@ -253,7 +253,7 @@ class StorageNode:
             return group
         return None if self._faults.replica_down(self.name, group.table.name, group.partition.id) else group
 
-    def told(self, sender: str, body: Body) -> None:
+    def on_message(self, sender: str, body: Body) -> None:
         """Replication, or a nudge."""
         if isinstance(body, Replicate):
             for name, message in body.messages:
@@ -267,9 +267,9 @@ class StorageNode:
         elif isinstance(body, NodeReport):
             self.autoadmin.reported(body)
         elif isinstance(body, MembersAre):
-            self.autoadmin.told(body)
+            self.autoadmin.on_message(body)
         elif isinstance(body, Damaged):
-            self.scrub.told(body)
+            self.scrub.on_message(body)
         elif isinstance(body, DropReplica):
             self.keeping.attempt(partial(self.replicas.dropped, body))
 
@@ -290,7 +290,7 @@ class StorageNode:
             return False
         return group.requests.begin(body, reply)
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (all askers are equal)
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (all senders are equal)
         """Answer a router, a MemDS node or another storage node."""
         try:
             return await self._answer(body, deadline)
@@ -368,7 +368,7 @@ class StorageNode:
         """Wake waiting reads, and tell the zone's MemDS of the catalogue's changes."""
         self._barrier.applied()
         if group == catalogue.GROUP:
-            self._hub.tell(self.name, self._settings.memds, RoutesChanged())
+            self._hub.notify(self.name, self._settings.memds, RoutesChanged())
 
     def members_changed(self, group: str, members: Members) -> None:
         """A change of members was committed here; the next look of the healer tells autoadmin."""
@@ -398,7 +398,7 @@ class StorageNode:
                 mean = sum(took) / len(took) if took else 0.0
                 report = NodeReport(self.name, self._settings.zone, len(self.groups), mean)
                 for node in self._settings.catalogue.partitions[0].replicas:
-                    self._hub.tell(self.name, node, report)
+                    self._hub.notify(self.name, node, report)
                 self.replicas.rebuild()
                 self._transactions.look()
                 self.keeping.attempt(partial(self.split_planner.look, self._clock()))

@@ -41,4 +41,4 @@ class Outgoing:
     def _flush(self) -> None:
         outgoing, self._now = self._now, defaultdict(list)
         for to, messages in outgoing.items():
-            self._hub.tell(self._name, to, Replicate(tuple(messages)))
+            self._hub.notify(self._name, to, Replicate(tuple(messages)))

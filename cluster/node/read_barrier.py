@@ -61,7 +61,7 @@ class ReadBarrier:
         leader, ballot, last = replica.leader_hint, replica.ballot, replica.last_lsn
         assert leader is not None
 
-        def heard(came: Outcome) -> None:
+        def on_outcome(came: Outcome) -> None:
             if passed not in self._waiting or isinstance(came, NoAnswer):
                 return
             if isinstance(came, CommittedIs):
@@ -73,7 +73,7 @@ class ReadBarrier:
 
         self._waiting[passed] = group, last
         try:
-            self._hub.ask_then(self._name, leader, WhatCommitted(group.name), heard, timeout_seconds=WAIT_SECONDS)
+            self._hub.ask_then(self._name, leader, WhatCommitted(group.name), on_outcome, timeout_seconds=WAIT_SECONDS)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(WAIT_SECONDS):
                     await passed.wait()

@@ -4,7 +4,7 @@ import dataclasses
 
 from cluster.config import AdmissionConfig, SplitConfig
 from cluster.contract.store import Table
-from cluster.control.healing import Patience
+from cluster.control.healing import HealingTimeouts
 from cluster.replication.timing import Timing
 from cluster.scrub.schedule import ScrubSettings
 
@@ -20,7 +20,7 @@ class NodeSettings:
     catalogue: Table
     nodes: tuple[str, ...]
     """All storage nodes of the region: where replicas may go."""
-    patience: Patience
+    patience: HealingTimeouts
     scrub: ScrubSettings = dataclasses.field(default_factory=ScrubSettings)
     splits: SplitConfig = dataclasses.field(default_factory=SplitConfig)
     admission: AdmissionConfig = dataclasses.field(default_factory=AdmissionConfig)

@@ -69,10 +69,10 @@ class Gateway:
             peers.append(peer)
         return results
 
-    def told(self, sender: str, body: Body) -> None:
+    def on_message(self, sender: str, body: Body) -> None:
         """Gateways only ask."""
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (all regions are equal)
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (all regions are equal)
         """Answer another region."""
         if not isinstance(body, StepsForTable):
             return Refused(ErrorKind.INTERNAL, "not a request for a gateway")

@@ -10,7 +10,7 @@ from prometheus_client.registry import Collector
 
 from cluster.contract.regions import Regions
 from cluster.node.node import StorageNode
-from cluster.regions.lane import Lane
+from cluster.regions.channel import Channel
 from cluster.regions.scrub import Comparison, scrub
 from cluster.regions.shipping import Shipping
 
@@ -24,9 +24,9 @@ class Replicator(Collector):
 
     def __init__(self, node: StorageNode, regions: Regions, scrub_seconds: float) -> None:
         self._node, self._regions, self._scrub_seconds = node, regions, scrub_seconds
-        self._shipping: dict[Lane, Shipping] = {}
-        self._scrubs: dict[Lane, Comparison] = {}
-        self._covered_at: dict[Lane, float] = {}
+        self._shipping: dict[Channel, Shipping] = {}
+        self._scrubs: dict[Channel, Comparison] = {}
+        self._covered_at: dict[Channel, float] = {}
         registry, labels = node.metrics.registry, ["table", "destination"]
         self._mismatches = Counter(
             "store_region_scrub_mismatch", "items that differed between regions", labels, registry=registry
@@ -36,9 +36,9 @@ class Replicator(Collector):
         )
         registry.register(self)
 
-    def _lanes(self) -> list[Lane]:
+    def _channels(self) -> list[Channel]:
         return [
-            Lane(self._node, group, replication, destination, self._regions)
+            Channel(self._node, group, replication, destination, self._regions)
             for group in self._node.groups.values()
             if (replication := group.table.replication) is not None and group.serves()
             for destination in replication.others
@@ -46,20 +46,20 @@ class Replicator(Collector):
 
     async def run(self) -> None:
         """Follow the node's leaderships until cancelled."""
-        running: dict[Lane, asyncio.Task[None]] = {}
+        running: dict[Channel, asyncio.Task[None]] = {}
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._keep_scrubbing())
             while True:
-                lanes = self._lanes()
-                for lane in [lane for lane in running if lane not in lanes]:
-                    running.pop(lane).cancel()
+                channels = self._channels()
+                for channel in [channel for channel in running if channel not in channels]:
+                    running.pop(channel).cancel()
                     for kept in (self._shipping, self._scrubs, self._covered_at):
-                        kept.pop(lane, None)
-                for lane in [lane for lane in lanes if lane not in running]:
-                    self._shipping[lane], self._covered_at[lane] = Shipping(lane), self._node.wall_clock()
-                    running[lane] = tasks.create_task(self._shipping[lane].run())
+                        kept.pop(channel, None)
+                for channel in [channel for channel in channels if channel not in running]:
+                    self._shipping[channel], self._covered_at[channel] = Shipping(channel), self._node.wall_clock()
+                    running[channel] = tasks.create_task(self._shipping[channel].run())
                     for counter in (self._mismatches, self._repaired):
-                        counter.labels(lane.group.table.name, lane.destination)
+                        counter.labels(channel.group.table.name, channel.destination)
                 await asyncio.sleep(LOOK_SECONDS)
 
     async def _keep_scrubbing(self) -> None:
@@ -68,25 +68,25 @@ class Replicator(Collector):
             await self.scrub()
 
     async def scrub(self) -> list[Comparison]:
-        """Scrub every lane now."""
-        return [self._noted(lane, await scrub(lane)) for lane in self._lanes()]
+        """Scrub every channel now."""
+        return [self._noted(channel, await scrub(channel)) for channel in self._channels()]
 
-    def _noted(self, lane: Lane, found: Comparison) -> Comparison:
+    def _noted(self, channel: Channel, found: Comparison) -> Comparison:
         self._mismatches.labels(found.table, found.destination).inc(found.mismatches)
         self._repaired.labels(found.table, found.destination).inc(found.repaired)
         if found.mismatches:
             logger.error(
                 "%s: %d items of %s differ from %s; %d were repaired there",
-                self._node.name, found.mismatches, lane.group.name, lane.destination, found.repaired,
+                self._node.name, found.mismatches, channel.group.name, channel.destination, found.repaired,
             )  # fmt: skip
-        if lane in self._shipping:
-            self._scrubs[lane] = found
+        if channel in self._shipping:
+            self._scrubs[channel] = found
             if found.problem is None:
-                self._covered_at[lane] = found.at
+                self._covered_at[channel] = found.at
         return found
 
     def scrubs(self) -> list[Comparison]:
-        """The latest scrub of each lane."""
+        """The latest scrub of each channel."""
         return list(self._scrubs.values())
 
     def describe(self) -> Iterator[Metric]:
@@ -94,15 +94,15 @@ class Replicator(Collector):
         return self.collect()
 
     def collect(self) -> Iterator[Metric]:
-        """The gauges of each lane."""
+        """The gauges of each channel."""
         labels = ["table", "partition", "destination"]
         lag = GaugeMetricFamily("store_replication_lag_seconds", "age of the oldest unshipped write", labels=labels)
         backlog = GaugeMetricFamily("store_replication_backlog_items", "items with unshipped writes", labels=labels)
         age = GaugeMetricFamily(
             "store_region_scrub_age_seconds", "time since the last complete scrub, or since the election", labels=labels
         )
-        for lane, shipping in self._shipping.items():
-            lag.add_metric(lane.labels, round(shipping.lag_seconds(), 3))
-            backlog.add_metric(lane.labels, shipping.backlog)
-            age.add_metric(lane.labels, round(max(0.0, self._node.wall_clock() - self._covered_at[lane]), 3))
+        for channel, shipping in self._shipping.items():
+            lag.add_metric(channel.labels, round(shipping.lag_seconds(), 3))
+            backlog.add_metric(channel.labels, shipping.backlog)
+            age.add_metric(channel.labels, round(max(0.0, self._node.wall_clock() - self._covered_at[channel]), 3))
         yield from (lag, backlog, age)

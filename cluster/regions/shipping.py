@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from cluster.contract.regions import Merge, Shipped
 from cluster.contract.store import ItemKey, StoreError
 from cluster.global_tables import rows
-from cluster.regions.lane import BATCH_ITEMS, Lane
+from cluster.regions.channel import BATCH_ITEMS, Channel
 from cluster.storage.system_rows import item_beside
 
 LOOK_SECONDS = 0.1
@@ -16,23 +16,23 @@ RETRY_SECONDS = 0.5
 
 
 class Shipping:
-    """Of one lane. It keeps nothing that a new leader would need."""
+    """Of one channel. It keeps nothing that a new leader would need."""
 
-    def __init__(self, lane: Lane) -> None:
-        self._lane, self._kind = lane, rows.outbox_kind(lane.replication, lane.destination)
+    def __init__(self, channel: Channel) -> None:
+        self._channel, self._kind = channel, rows.outbox_kind(channel.replication, channel.destination)
         self.backlog = 0
         """Items that the destination has not confirmed, as of the latest pass."""
         self._oldest, self._retry_at = math.inf, -math.inf
 
     def lag_seconds(self) -> float:
         """The age of the oldest write that the destination has not confirmed; 0 if there is none."""
-        return max(0.0, self._lane.node.wall_clock() - self._oldest)
+        return max(0.0, self._channel.node.wall_clock() - self._oldest)
 
     async def run(self) -> None:
         """Pass over the outbox whenever it may hold something, until cancelled."""
         passed = None
         while True:
-            if (applied := self._lane.group.replica.applied_lsn) != passed or self.backlog:
+            if (applied := self._channel.group.replica.applied_lsn) != passed or self.backlog:
                 try:
                     await self._pass()
                     passed = applied
@@ -41,11 +41,11 @@ class Shipping:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def _pass(self) -> None:
-        lane, after, left, oldest = self._lane, b"", 0, math.inf
+        channel, after, left, oldest = self._channel, b"", 0, math.inf
         while True:
-            with lane.reading() as items:
-                places = items.system_places(lane.group.name, self._kind, after, BATCH_ITEMS)
-                marks = {item_beside(place): rows.value_at(lane.get, place, float) or 0.0 for place in places}
+            with channel.reading() as items:
+                places = items.system_places(channel.group.name, self._kind, after, BATCH_ITEMS)
+                marks = {item_beside(place): rows.value_at(channel.get, place, float) or 0.0 for place in places}
             self.backlog, self._oldest = max(self.backlog, left + len(marks)), min([self._oldest, *marks.values()])
             for key in await self._ship(list(marks)):
                 del marks[key]
@@ -59,16 +59,19 @@ class Shipping:
 
     async def _ship(self, keys: Sequence[ItemKey]) -> list[ItemKey]:
         """The keys that the destination has confirmed and the outbox has noted."""
-        lane, loop = self._lane, asyncio.get_running_loop()
+        channel, loop = self._channel, asyncio.get_running_loop()
         done: list[ItemKey] = []
         while keys and loop.time() >= self._retry_at:
-            merges, at = [Merge(key, state.copy) for key, state in lane.batch(keys).items()], lane.node.wall_clock()
+            merges, at = (
+                [Merge(key, state.copy) for key, state in channel.batch(keys).items()],
+                channel.node.wall_clock(),
+            )
             receipts = [
-                Shipped(merge.key, lane.destination, merge.copy.version, at)
-                for merge, result in zip(merges, await lane.ask(merges), strict=True)
+                Shipped(merge.key, channel.destination, merge.copy.version, at)
+                for merge, result in zip(merges, await channel.ask(merges), strict=True)
                 if result is not None and result.ok
             ]
-            noted = await lane.ask(receipts, here=True)
+            noted = await channel.ask(receipts, here=True)
             done += [receipt.key for receipt, result in zip(receipts, noted, strict=True) if result is not None]
             keys = keys[len(merges) :]
             if not any(noted):

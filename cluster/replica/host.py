@@ -27,11 +27,11 @@ class RowRepair(Protocol):
         """A damaged row was met here, and is not served: the group's leader is to mend it."""
         ...
 
-    async def mended(self, group: str, places: Sequence[Position], until: float) -> bool:
+    async def repaired(self, group: str, places: Sequence[Position], until: float) -> bool:
         """Mend rows that a reader waits for; whether it is worth looking again by ``until`` (the loop's clock)."""
         ...
 
-    async def mended_held(self, group: str, place: Position) -> bool:
+    async def repaired_held(self, group: str, place: Position) -> bool:
         """Mend the row of a key whose lock the caller holds; whether it is sound now."""
         ...
 

@@ -196,7 +196,7 @@ class Requests:
             places = items.damaged_from(group.name, error.place, near)
             until = deadline - ANSWER_SECONDS
             if (
-                not await self._node.scrub.mended(group.name, places, until)
+                not await self._node.scrub.repaired(group.name, places, until)
                 or asyncio.get_running_loop().time() > until
             ):
                 return refused
@@ -286,7 +286,7 @@ class Requests:
             try:
                 return await self._replicate(body)
             except CorruptItem as error:
-                if not await self._node.scrub.mended_held(self._group.name, error.place):
+                if not await self._node.scrub.repaired_held(self._group.name, error.place):
                     raise
             if asyncio.get_running_loop().time() > deadline or not self._group.leads():
                 return Refused(ErrorKind.TIMEOUT, "the item had to be repaired first, and the write was not made")

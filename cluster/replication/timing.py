@@ -25,7 +25,7 @@ class Timing:
 
     @property
     def query_seconds(self) -> float:
-        """Patience with the peers' answers."""
+        """The time to wait for the peers' answers."""
         return self.heartbeat_seconds * 0.6
 
     @property

@@ -15,7 +15,7 @@ from cluster.routing.leader_search import Suspects
 from cluster.transport.hub import Hub, NoAnswer, Outcome, Unreachable
 
 EVENTUAL_SECONDS = 0.25
-"""Patience with one replica in an eventual read, as long as there is another to ask."""
+"""The time to wait for one replica in an eventual read, as long as there is another to ask."""
 _decode = msgspec.msgpack.Decoder(dict).decode
 _encode = msgspec.msgpack.Encoder().encode
 
@@ -49,7 +49,7 @@ class FastPath:
             then(None)
             return
 
-        def heard(came: Outcome) -> None:
+        def on_outcome(came: Outcome) -> None:
             if type(came) is ItemIs:
                 self._suspects.clear(node)
                 item = None if came.body is None else _decode(came.body)
@@ -62,7 +62,7 @@ class FastPath:
 
         patience = self._patience if strong else EVENTUAL_SECONDS
         question = ReadItem(group, key, strong, position)
-        self._hub.ask_then(self._name, node, question, heard, timeout_seconds=patience)
+        self._hub.ask_then(self._name, node, question, on_outcome, timeout_seconds=patience)
 
     def put(self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]) -> None:
         """Make ``item`` what is there; ``then`` hears None when that is certainly not done, and another has to be asked."""
@@ -74,7 +74,7 @@ class FastPath:
             then(None)
             return
 
-        def heard(came: Outcome) -> None:
+        def on_outcome(came: Outcome) -> None:
             if type(came) is Written:
                 self._suspects.clear(node)
                 then(self._via(node, partition))
@@ -82,7 +82,7 @@ class FastPath:
                 then(self._trouble(node, partition, came))
 
         question = Overwrite(group, key, position, _encode(item))
-        self._hub.ask_then(self._name, node, question, heard, timeout_seconds=self._patience)
+        self._hub.ask_then(self._name, node, question, on_outcome, timeout_seconds=self._patience)
 
     def _trusted(self, node: str | None, partition: Partition) -> str | None:
         """The node, if it has the partition and has not failed to answer a moment ago."""

@@ -43,7 +43,7 @@ class MemDs:
         self.version = -1
         """The catalogue's LSN that is held; -1: nothing yet."""
 
-    def told(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any replica may nudge)
+    def on_message(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any replica may nudge)
         """A nudge."""
         if isinstance(body, RoutesChanged):
             self._look.set()
@@ -57,7 +57,7 @@ class MemDs:
         self.lookups.of("miss").value += len(body.misses)
         return LookedUp({name: self._table_of.get(name) for name in body.hits + body.misses})
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
         """Routes, all or one."""
         if self.version < 0:
             return Refused(ErrorKind.UNAVAILABLE, "no routes yet")
@@ -117,4 +117,4 @@ class MemDs:
         if before != self._table_of:
             logger.info("%s has %d tables (catalogue LSN %d)", self.name, len(self._table_of), self.version)
         for reader in self._readers:
-            self._hub.tell(self.name, reader, RoutesChanged())
+            self._hub.notify(self.name, reader, RoutesChanged())

@@ -40,12 +40,12 @@ class TableCache:
         self._gathering = False
         self._sent_at = self._flushed_at = -math.inf
 
-    def told(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any MemDS is as good as another)
+    def on_message(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any MemDS is as good as another)
         """MemDS says that the cache is out of date."""
         if isinstance(body, RoutesChanged):
             self._cached.clear()
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002
         """Nobody asks a router."""
         return Refused(ErrorKind.INTERNAL, "routers serve no internal requests")
 

@@ -11,11 +11,11 @@ from cluster.contract.messages import DigestIs, Position, Print, WhatDigest
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.replication.messages import Accepted
-from cluster.scrub.asking import Replicas
 from cluster.scrub.comparison import Finding, compare, suspicious
 from cluster.scrub.digest import Digester, bucket_of, print_of
-from cluster.scrub.mending import Mender, Mending
 from cluster.scrub.metrics import ScrubMetrics
+from cluster.scrub.repairing import Repairer, RepairResult
+from cluster.scrub.replicas import Replicas
 from cluster.scrub.schedule import GroupScrub
 from cluster.scrub.settling import ARCHIVE
 from cluster.storage.records import SCRUB_MARKER, is_marker
@@ -42,7 +42,7 @@ class Rounds:
         clock: Callable[[], float],
     ) -> None:
         self._node, self._replicas, self._archive, self._metrics, self._clock = node, replicas, archive, metrics, clock
-        self.mender = Mender(node, replicas, metrics, self._reference_or_none)
+        self.repairer = Repairer(node, replicas, metrics, self._reference_or_none)
 
     async def scrub(self, group: HostedGroup, *, with_archive: bool) -> GroupScrub | None:
         """Compare, and repair what differs; None when this node cannot write the marker, or a repair, to the log."""
@@ -54,11 +54,11 @@ class Rounds:
         asked = self._replicas.of(group)
         reference, told = await self._reference(group, question.lsn) if with_archive else (None, NOT_ASKED)
         outcomes, compared = await self._compare(group, question.lsn, digests, reference)
-        if Mending.NOT_DONE in outcomes.values():
+        if RepairResult.NOT_DONE in outcomes.values():
             return None
         seconds = self._clock() - started
         self._metrics.seconds.observe(seconds)
-        wrong = [outcome for outcome in outcomes.values() if outcome is not Mending.AGREED]
+        wrong = [outcome for outcome in outcomes.values() if outcome is not RepairResult.AGREED]
         found = GroupScrub(
             lsn=question.lsn,
             at=self._node.wall_clock(),
@@ -67,11 +67,13 @@ class Rounds:
             complete=compared.issuperset(asked) and len(asked) > 1,
             reference=told,
             mismatches=len(wrong) + told.startswith("damaged"),
-            repaired=wrong.count(Mending.REPAIRED),
-            undecided=wrong.count(Mending.UNDECIDED),
+            repaired=wrong.count(RepairResult.REPAIRED),
+            undecided=wrong.count(RepairResult.UNDECIDED),
         )
         if not found.clean:
-            places = [(outcome.value, place) for place, outcome in outcomes.items() if outcome is not Mending.AGREED]
+            places = [
+                (outcome.value, place) for place, outcome in outcomes.items() if outcome is not RepairResult.AGREED
+            ]
             logger.error("%s: scrub of %s: %s: %s", self._node.name, group.name, found, places[:SHOWN])
         return found
 
@@ -122,18 +124,18 @@ class Rounds:
 
     async def _compare(
         self, group: HostedGroup, lsn: int, digests: dict[str, DigestIs], reference: Reference | None
-    ) -> tuple[dict[Position, Mending], set[str]]:
+    ) -> tuple[dict[Position, RepairResult], set[str]]:
         """Return the result for each suspect row, and the replicas that returned everything requested."""
         compared = set(digests)
         if reference is not None:
             digests = {**digests, ARCHIVE: await self._digest(reference)}
-        outcomes: dict[Position, Mending] = {}
+        outcomes: dict[Position, RepairResult] = {}
         for finding in compare(digests):
             prints = await self._prints(group, finding, tuple(n for n in digests if n != ARCHIVE), reference)
             compared &= prints.keys()
             places = suspicious(prints, lsn)
             logger.info("%s: %s: %s, %d rows to look at", self._node.name, group.name, finding, len(places))
-            outcomes |= await self.mender.mend_all(group, places, reference)
+            outcomes |= await self.repairer.repair_all(group, places, reference)
         return outcomes, compared
 
     async def _prints(

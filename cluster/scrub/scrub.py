@@ -13,11 +13,11 @@ from cluster.archive.hosting import NodeArchive
 from cluster.contract.messages import Body, Damaged, Position, WhatDigest, WhatPrints, WhatRow
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
-from cluster.scrub.asking import Replicas
 from cluster.scrub.digesting import Digests
 from cluster.scrub.indexes import IndexUpkeep
-from cluster.scrub.mending import Mending
 from cluster.scrub.metrics import ScrubMetrics
+from cluster.scrub.repairing import RepairResult
+from cluster.scrub.replicas import Replicas
 from cluster.scrub.rounds import Rounds
 from cluster.scrub.schedule import GroupScrub, Schedule, ScrubSettings
 from cluster.storage.group_commit import GroupCommit
@@ -59,7 +59,7 @@ class Scrub:
         self._rounds = Rounds(node, replicas=self._replicas, archive=archive, metrics=self.metrics, clock=clock)
         self.indexes = IndexUpkeep(node, self.metrics, resting)
         self._turn = asyncio.Lock()
-        self._mending: dict[tuple[str, Position], asyncio.Task[Mending]] = {}
+        self._mending: dict[tuple[str, Position], asyncio.Task[RepairResult]] = {}
 
     # --- as a replica ---------------------------------------------------------------------------------------------------
 
@@ -79,34 +79,34 @@ class Scrub:
         if hosted.leads():
             self._begin(hosted, error.place)
         elif (leader := hosted.replica.leader_hint) is not None:
-            self._hub.tell(self._node.name, leader, Damaged(group, error.place))
+            self._hub.notify(self._node.name, leader, Damaged(group, error.place))
 
     # --- as a leader ----------------------------------------------------------------------------------------------------
 
-    def told(self, body: Damaged) -> None:
+    def on_message(self, body: Damaged) -> None:
         """A replica has met a damaged row."""
         hosted = self._groups.get(body.group)
         if hosted is not None and hosted.leads():
             self._begin(hosted, body.place)
 
-    def _begin(self, group: HostedGroup, place: Position) -> asyncio.Task[Mending] | None:
+    def _begin(self, group: HostedGroup, place: Position) -> asyncio.Task[RepairResult] | None:
         self._schedule.hurry(group.name, self._clock())
         known = self._mending.get((group.name, place))
         if known is not None or len(self._mending) >= MENDING_AT_ONCE:
             return known
-        task = asyncio.get_running_loop().create_task(self._rounds.mender.mend(group, place))
+        task = asyncio.get_running_loop().create_task(self._rounds.repairer.repair(group, place))
         self._mending[group.name, place] = task
         task.add_done_callback(lambda done: self._ended(group.name, place, done))
         return task
 
-    def _ended(self, group: str, place: Position, task: asyncio.Task[Mending]) -> None:
+    def _ended(self, group: str, place: Position, task: asyncio.Task[RepairResult]) -> None:
         self._mending.pop((group, place), None)
         if not task.cancelled() and (error := task.exception()) is not None:
             logger.error("%s: repairing the row at %s of %s failed", self._node.name, place, group, exc_info=error)
         elif not task.cancelled():
             logger.info("%s: the damaged row at %s of %s: %s", self._node.name, place, group, task.result())
 
-    async def mended(self, group: str, places: Sequence[Position], until: float) -> bool:
+    async def repaired(self, group: str, places: Sequence[Position], until: float) -> bool:
         """Mend damaged rows that a reader waits for; whether it is worth looking again by ``until`` (the loop's clock).
 
         What is not done by then goes on without the reader.
@@ -119,11 +119,11 @@ class Scrub:
         await asyncio.wait(tasks, timeout=max(0.0, patience))
         return any(t.done() and not t.cancelled() and t.exception() is None and _sound(t.result()) for t in tasks)
 
-    async def mended_held(self, group: str, place: Position) -> bool:
+    async def repaired_held(self, group: str, place: Position) -> bool:
         """Mend the row of a key whose lock the caller holds; whether it is sound now."""
         self._schedule.hurry(group, self._clock())
         hosted = self._groups.get(group)
-        return hosted is not None and _sound(await self._rounds.mender.mend_held(hosted, place))
+        return hosted is not None and _sound(await self._rounds.repairer.repair_held(hosted, place))
 
     async def group(self, name: str, *, with_archive: bool = False) -> GroupScrub | None:
         """Scrub one group, and its archive too if it is its turn; None when it is not led here (any more), or its log takes no writes."""
@@ -194,8 +194,8 @@ class Scrub:
             await self.indexes.scrub()
 
 
-def _sound(outcome: Mending) -> bool:
-    return outcome in (Mending.REPAIRED, Mending.AGREED)
+def _sound(outcome: RepairResult) -> bool:
+    return outcome in (RepairResult.REPAIRED, RepairResult.AGREED)
 
 
 async def damaged_page(items: ItemTable, log: GroupCommit) -> str | None:

@@ -63,7 +63,7 @@ def vote_of(row: Row | None) -> Vote:
     return row if is_sound(row) else Rotten(row.lsn, row.checksum)
 
 
-def with_witnesses(votes: Mapping[str, Vote], older: Mapping[str, Vote]) -> dict[str, Vote]:
+def with_corroboration(votes: Mapping[str, Vote], older: Mapping[str, Vote]) -> dict[str, Vote]:
     """The votes, and those rows of replicas that are behind which a damaged row says are still right.
 
     Whoever is behind knows nothing of the present, but a sound row of the LSN and checksum that a damaged one has is what that was.

@@ -422,7 +422,7 @@ class ItemTable:
         """Flip a byte of every stored item, as rotting bits do; how many."""
         return self._flip(only_damaged=False)
 
-    def mend(self) -> int:
+    def repair(self) -> int:
         """Undo :meth:`damage` where the item was not written since; how many."""
         return self._flip(only_damaged=True)
 

@@ -68,9 +68,9 @@ class _Job(msgspec.Struct):
         except BaseException as raised:  # noqa: BLE001  # whoever waits gets it, whatever it is
             error = raised
         with contextlib.suppress(RuntimeError):  # the loop is closed: nobody waits
-            self.loop.call_soon_threadsafe(self._told, result, error)
+            self.loop.call_soon_threadsafe(self._on_result, result, error)
 
-    def _told(self, result: Any, error: BaseException | None) -> None:
+    def _on_result(self, result: Any, error: BaseException | None) -> None:
         if self.future.cancelled():
             return
         if error is None:

@@ -98,11 +98,11 @@ class Carrier(Protocol):
 class Handler(Protocol):
     """A component's ears."""
 
-    def told(self, sender: str, body: Body) -> None:
+    def on_message(self, sender: str, body: Body) -> None:
         """A one-way message has come."""
         ...
 
-    async def asked(self, sender: str, body: Body, deadline: float) -> Body:
+    async def on_request(self, sender: str, body: Body, deadline: float) -> Body:
         """Answer an ask; after ``deadline`` (the loop's clock) nobody waits for it."""
         ...
 
@@ -231,7 +231,7 @@ class Hub:
 
     # --- sending --------------------------------------------------------------------------------------------------------
 
-    def tell(self, sender: str, receiver: str, body: Body) -> None:
+    def notify(self, sender: str, receiver: str, body: Body) -> None:
         """Send, and forget: it may be lost."""
         self._send(Frame(FrameKind.TELL, 0, sender, receiver, 0.0, body))
 
@@ -333,7 +333,7 @@ class Hub:
             if self._paths.severed(frame.sender, frame.receiver):
                 return
         if frame.kind == FrameKind.TELL:
-            self._tell_here(frame)
+            self._deliver_message(frame)
         elif frame.kind == FrameKind.ASK:
             self._serve(frame)
         elif frame.kind == FrameKind.ANSWER:
@@ -347,12 +347,12 @@ class Hub:
         else:
             self._fail(frame.id, sent=frame.kind == FrameKind.LOST)
 
-    def _tell_here(self, frame: Frame) -> None:
+    def _deliver_message(self, frame: Frame) -> None:
         handler = self._handlers.get(frame.receiver)
         if handler is None or frame.body is None:
             return
         try:
-            handler.told(frame.sender, frame.body)
+            handler.on_message(frame.sender, frame.body)
         except Exception:
             logger.exception("%s failed on %s", frame.receiver, type(frame.body).__name__)
 
@@ -392,7 +392,7 @@ class Hub:
     async def _answer(self, frame: Frame, handler: Handler) -> None:
         try:
             deadline = self.loop.time() + frame.seconds
-            body = await handler.asked(frame.sender, frame.body or Refused(ErrorKind.INTERNAL), deadline)
+            body = await handler.on_request(frame.sender, frame.body or Refused(ErrorKind.INTERNAL), deadline)
         except asyncio.CancelledError:
             self._reply(frame, FrameKind.LOST, None)
             raise

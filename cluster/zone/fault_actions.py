@@ -89,4 +89,4 @@ class FaultActions:
         elif kind == FaultKind.PAUSE and kind not in others:
             self._components.resume(name)
         elif kind == FaultKind.CORRUPT and kind not in others and (node := self._components.node(name)) is not None:
-            logger.info("%s: %d items repaired", name, node.items.mend())
+            logger.info("%s: %d items repaired", name, node.items.repair())

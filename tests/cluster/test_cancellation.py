@@ -22,7 +22,7 @@ def test_memds_stops_when_a_nudge_arrives_with_its_cancellation(turns):
         memds = MemDs("az1-memds-1", hub=hub, sources=(), readers=())
         running = asyncio.create_task(memds.run())
         await asyncio.sleep(0.1)
-        memds.told("az1-node-1", RoutesChanged())
+        memds.on_message("az1-node-1", RoutesChanged())
         for _ in range(turns):
             await asyncio.sleep(0)
         running.cancel()

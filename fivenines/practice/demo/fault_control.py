@@ -140,7 +140,7 @@ class FaultControl:
         return self._supervisor.children[process_name].spec.ready_url.removesuffix("/ready") + "/faults"
 
     async def _send_fault(self, process_name: str, fault_id: str, fault: Fault) -> None:
-        body = {"id": fault_id, "fault": fault.as_told()}
+        body = {"id": fault_id, "fault": fault.to_json()}
         try:
             async with self._session() as session, session.post(self._faults_url(process_name), json=body) as response:
                 if response.status >= 400:

@@ -113,7 +113,7 @@ class SimulatedControl:
         elif process == "traffic":
             self._customers.add(fault_id, fault)
         elif process.startswith("canary-"):
-            self._canaries[_zone_of_process(process)][fault_id] = CanaryFault.model_validate(fault.as_told())
+            self._canaries[_zone_of_process(process)][fault_id] = CanaryFault.model_validate(fault.to_json())
         else:
             await self._region.add_fault(_zone_of_process(process), fault_id, fault)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from cluster.control.healing import FleetNode, Patience, Situation
+from cluster.control.healing import FleetNode, HealingTimeouts, Situation
 from cluster.replication.health import Health, PeerHealth
 from cluster.replication.membership import Member, Members
 
@@ -32,5 +32,5 @@ def situation(
         learning=learners,
         fleet=FLEET | dict(fleet or {}),
         lacking_seconds=lacking,
-        patience=Patience(),
+        patience=HealingTimeouts(),
     )

@@ -144,7 +144,7 @@ def test_a_damaged_item_is_neither_skipped_nor_served(items):
         items.damage()
         with pytest.raises(CorruptItem):
             work(items)
-        items.mend()
+        items.repair()
         finish(items)
     assert indexed(items) == ALL
 

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from cluster.control import catalogue
-from cluster.control.healing import FleetNode, Patience, Situation, Teach, decide
+from cluster.control.healing import FleetNode, HealingTimeouts, Situation, Teach, decide
 from cluster.node.healer import Healer, HealingMetrics
 from cluster.replication.health import Health, PeerHealth
 from cluster.replication.membership import Member
@@ -23,7 +23,7 @@ def decision(*, lost):
     home = SimpleNamespace(replicas=("az1-node-1", "az2-node-1", "az3-node-1"))
     group = SimpleNamespace(name=catalogue.GROUP, partition=home)
     healer = Healer(
-        "az1-node-1", hub=None, groups={}, nodes=tuple(NODES), autoadmin=(), patience=Patience(), clock=float,
+        "az1-node-1", hub=None, groups={}, nodes=tuple(NODES), autoadmin=(), patience=HealingTimeouts(), clock=float,
         metrics=HealingMetrics.__new__(HealingMetrics),
     )  # fmt: skip
     return decide(
@@ -34,7 +34,7 @@ def decision(*, lost):
             learning={},
             fleet=healer._places(group, health, fleet),
             lacking_seconds=60.0,
-            patience=Patience(),
+            patience=HealingTimeouts(),
         )
     )
 

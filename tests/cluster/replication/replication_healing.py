@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from cluster.control import healing
-from cluster.control.healing import FleetNode, Patience
+from cluster.control.healing import FleetNode, HealingTimeouts
 from cluster.replication import messages as m
 from cluster.replication.membership import Member, storage
 from tests.cluster.replication.replication_world import World
@@ -30,7 +30,7 @@ def describe(action: healing.Action) -> str:
 class Healer:
     """Looks at the group now and then, as each leader's node would."""
 
-    def __init__(self, world: World, timeouts: Patience, every: float = 0.1) -> None:
+    def __init__(self, world: World, timeouts: HealingTimeouts, every: float = 0.1) -> None:
         self.world, self.timeouts, self.every = world, timeouts, every
         self.learning: dict[str, Member] = {}
         self.log: Callable[[str], None] = lambda _: None

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.healing import Patience
+from cluster.control.healing import HealingTimeouts
 from cluster.replication import messages as m
 from cluster.replication.membership import Member
 from tests.cluster.replication.replication_healing import Healer
@@ -101,7 +101,7 @@ class Script:
             case ["read", name]:
                 self.lines.append(f"{world.now:.3f} {name}: strong read {'served' if world.read(name) else 'refused'}")
             case ["heal"]:
-                self.healer = Healer(self.world, Patience(dead_after_seconds=2.0, rebuild_after_seconds=3.0))
+                self.healer = Healer(self.world, HealingTimeouts(dead_after_seconds=2.0, rebuild_after_seconds=3.0))
                 self.healer.log = lambda text: self.lines.append(f"{self.world.now:.3f} {text}")
             case ["wipe", name]:
                 self.world.wipe(name)

@@ -8,7 +8,7 @@ import os
 import pytest
 
 from cluster.control import healing
-from cluster.control.healing import Patience
+from cluster.control.healing import HealingTimeouts
 from cluster.replication import following, leading
 from cluster.replication.membership import names, storage
 from cluster.replication.messages import HandOver
@@ -48,7 +48,7 @@ class Swarm(World):
         self.truncates = draw.random() < 0.5
         self.calm = False
         self.wipes = 0
-        patience = Patience(dead_after_seconds=timing.lease_seconds, rebuild_after_seconds=timing.lease_seconds)
+        patience = HealingTimeouts(dead_after_seconds=timing.lease_seconds, rebuild_after_seconds=timing.lease_seconds)
         self.healer = Healer(self, patience) if spares else None
         self.delay = self._delay
         self.fsync = lambda: draw.uniform(0.0005, 0.01 if self.calm else draw.choice([0.003, 0.05, 0.4]))

@@ -147,14 +147,14 @@ async def test_two_damaged_replicas_are_repaired_only_with_corroboration(region,
     await stall_archive(region, stalled=True)
     for node in holders(region, group)[:2]:
         strike(node, group, "body", b"k")
-    monkeypatch.setattr("cluster.scrub.mending.logged", lambda *_: None)
+    monkeypatch.setattr("cluster.scrub.repairing.logged", lambda *_: None)
     assert await region.get("k") == "1"  # the damaged rows have its LSN and checksum
     await eventually(lambda: alike_and_sound(region, group))
     monkeypatch.undo()
     strike_two()
     assert await region.get("k") == "1"  # the leader's log says so
     await eventually(lambda: alike_and_sound(region, group))
-    monkeypatch.setattr("cluster.scrub.mending.logged", lambda *_: None)  # it does not reach back so far any more
+    monkeypatch.setattr("cluster.scrub.repairing.logged", lambda *_: None)  # it does not reach back so far any more
     await stall_archive(region, stalled=False)
     strike_two()
     assert await region.get("k") == "1"
@@ -387,7 +387,7 @@ async def test_a_replica_that_is_away_makes_a_scrub_incomplete_not_wrong(region)
 
 async def test_a_stalled_leader_does_not_consider_the_others_silent(region, monkeypatch):
     """The pause was its own, so the next scrub compares all replicas."""
-    monkeypatch.setattr("cluster.scrub.asking.SILENT_SECONDS", 0.6)
+    monkeypatch.setattr("cluster.scrub.replicas.SILENT_SECONDS", 0.6)
     await region.put("k", "1")
     group = await group_of(region, "k")
     await scrubbed(region, group)  # the next one needs no marker, whose answers would break the silence

@@ -13,7 +13,7 @@ from cluster.replication.messages import Ballot, Entry
 from cluster.scrub.comparison import compare, dissenters, suspicious
 from cluster.scrub.digest import Digester, before, bucket_of, is_sound, print_of
 from cluster.scrub.schedule import GroupScrub, Schedule, ScrubSettings
-from cluster.scrub.settling import ARCHIVE, Rotten, Seen, Verdict, settle, vote_of, with_witnesses
+from cluster.scrub.settling import ARCHIVE, Rotten, Seen, Verdict, settle, vote_of, with_corroboration
 from cluster.storage.records import (
     SCRUB_MARKER,
     Change,
@@ -139,9 +139,9 @@ def test_a_lagging_replica_counts_only_if_a_damaged_row_confirms_it():
     """The damaged row must have its LSN and checksum. An old absence never counts."""
     right, old = row(b"k", 2), row(b"k", 1, b"old")
     corrupt = vote_of(msgspec.structs.replace(right, body=b"rot"))
-    assert settle(with_witnesses({"a": corrupt}, {"b": right})).row == right
-    assert settle(with_witnesses({"a": corrupt}, {"b": old, "c": Seen.ABSENT})).verdict is Verdict.UNDECIDED
-    assert with_witnesses({"a": right}, {"b": right, "c": old}) == {"a": right}
+    assert settle(with_corroboration({"a": corrupt}, {"b": right})).row == right
+    assert settle(with_corroboration({"a": corrupt}, {"b": old, "c": Seen.ABSENT})).verdict is Verdict.UNDECIDED
+    assert with_corroboration({"a": right}, {"b": right, "c": old}) == {"a": right}
 
 
 def test_the_archive_breaks_a_tie():

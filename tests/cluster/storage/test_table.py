@@ -131,7 +131,7 @@ def test_damage_is_detected_and_repaired(items):
     with pytest.raises(CorruptItem):
         got(items, b"a")
     put(items, 3, b"a", body=b"rewritten")
-    assert items.mend() == 1
+    assert items.repair() == 1
     assert got(items, b"a") == b"rewritten"
     assert got(items, b"b") == b"body"
 

@@ -29,11 +29,11 @@ class RecordingComponent:
     def __init__(self, delay=0.0):
         self.delay, self.received = delay, []
 
-    def told(self, sender, body):
+    def on_message(self, sender, body):
         """Remember it."""
         self.received.append((sender, body))
 
-    async def asked(self, sender, body, deadline):
+    async def on_request(self, sender, body, deadline):
         """Respond with the sender's name."""
         await asyncio.sleep(self.delay)
         return ItemIs(sender.encode())
@@ -79,7 +79,7 @@ async def test_components_are_reached_by_name_in_any_process(where):
         (here, there)[where].attach(f"az{where + 1}-node-1", component)
         answer = await here.ask("az1-router-1", f"az{where + 1}-node-1", QUESTION, timeout_seconds=1)
         assert answer == ItemIs(b"az1-router-1")
-        here.tell("az1-router-1", f"az{where + 1}-node-1", RoutesChanged())
+        here.notify("az1-router-1", f"az{where + 1}-node-1", RoutesChanged())
         await asyncio.sleep(0.05)
         assert component.received == [("az1-router-1", RoutesChanged())]
 
@@ -166,7 +166,7 @@ async def test_a_paused_component_gets_its_messages_when_it_resumes():
         component = RecordingComponent()
         there.attach("az2-node-1", component)
         there.pause("az2-node-1")
-        here.tell("az1-router-1", "az2-node-1", RoutesChanged())
+        here.notify("az1-router-1", "az2-node-1", RoutesChanged())
         await asyncio.sleep(0.05)
         assert component.received == []
         there.resume("az2-node-1")

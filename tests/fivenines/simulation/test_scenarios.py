@@ -165,9 +165,9 @@ async def test_a_log_replica_of_the_catalogue_does_not_say_that_there_are_no_tab
     await s.seconds(8)
     assert not [operation for operation in reads if "no_such_table" in operation.reason]
     node = s.world.node("az2-node-1")
-    assert isinstance(await node.asked("az2-memds-1", WhatRoutes(-1), s.now), Routes)
+    assert isinstance(await node.on_request("az2-memds-1", WhatRoutes(-1), s.now), Routes)
     node.groups[catalogue.GROUP].kept = Kept.LOG
-    assert isinstance(await node.asked("az2-memds-1", WhatRoutes(-1), s.now), Refused)
+    assert isinstance(await node.on_request("az2-memds-1", WhatRoutes(-1), s.now), Refused)
     node.groups[catalogue.GROUP].kept = Kept.ITEMS
     hosts = [name for name, node in s.world.nodes().items() if group in node.groups]
     assert {s.world.zone_of[name] for name in hosts} == set(s.world.config.zones)

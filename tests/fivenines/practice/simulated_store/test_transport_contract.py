@@ -29,11 +29,11 @@ class RecordingComponent:
     def __init__(self, delay=0.0):
         self.delay, self.received = delay, []
 
-    def told(self, sender, body):
+    def on_message(self, sender, body):
         """Remember it."""
         self.received.append(body)
 
-    async def asked(self, sender, body, deadline):
+    async def on_request(self, sender, body, deadline):
         """Respond with the sender's name."""
         await asyncio.sleep(self.delay)
         return ItemIs(sender.encode())
@@ -120,7 +120,7 @@ async def requests_are_answered(pair):
     component = RecordingComponent()
     pair.there.attach(THERE, component)
     assert await pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=1) == ItemIs(HERE.encode())
-    pair.here.tell(HERE, THERE, RoutesChanged())
+    pair.here.notify(HERE, THERE, RoutesChanged())
     await asyncio.sleep(0.1)
     assert component.received == [RoutesChanged()]
 
@@ -176,7 +176,7 @@ async def pauses_hold(pair):
     component = RecordingComponent()
     pair.there.attach(THERE, component)
     pair.there.pause(THERE)
-    pair.here.tell(HERE, THERE, RoutesChanged())
+    pair.here.notify(HERE, THERE, RoutesChanged())
     request = asyncio.create_task(pair.here.ask(HERE, THERE, QUESTION, timeout_seconds=5))
     await asyncio.sleep(0.2)
     assert component.received == []

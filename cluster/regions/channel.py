@@ -1,4 +1,4 @@
-"""A lane: one partition of a global table on its leader, and one other region (shell)."""
+"""A channel: one partition of a global table on its leader, and one other region (shell)."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -18,7 +18,7 @@ BATCH_ITEMS = 200
 
 
 @dataclass(frozen=True, slots=True)
-class Lane:
+class Channel:
     """Whatever reads raises :class:`StoreError` when the rows cannot be read, or the node leads no longer."""
 
     node: StorageNode

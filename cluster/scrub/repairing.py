@@ -16,9 +16,9 @@ from cluster.global_tables.rows import lock_of
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.replication.messages import Accepted
-from cluster.scrub.asking import Replicas
 from cluster.scrub.metrics import ScrubMetrics
-from cluster.scrub.settling import ARCHIVE, Seen, Settlement, Verdict, Vote, settle, vote_of, with_witnesses
+from cluster.scrub.replicas import Replicas
+from cluster.scrub.settling import ARCHIVE, Seen, Settlement, Verdict, Vote, settle, vote_of, with_corroboration
 from cluster.storage.records import Change, changes_of, encode_change, encode_erasure, item_checksum
 from cluster.storage.system_rows import position_of
 
@@ -30,7 +30,7 @@ AT_ONCE = 16
 """Rows that are mended at the same time."""
 
 
-class Mending(StrEnum):
+class RepairResult(StrEnum):
     """The result of a repair."""
 
     AGREED = "agreed"
@@ -45,36 +45,38 @@ FindReference = Callable[[HostedGroup, int], Awaitable[Reference | None]]
 """The rows of a group as of an LSN from the archive; None when it cannot be had."""
 
 
-class Mender:
+class Repairer:
     """Of one node. ``reference`` is asked only when neither the replicas nor the log in memory decide."""
 
     def __init__(self, node: Host, replicas: Replicas, metrics: ScrubMetrics, reference: FindReference) -> None:
         self._node, self._replicas, self._metrics, self._reference = node, replicas, metrics, reference
 
-    async def mend_all(
+    async def repair_all(
         self, group: HostedGroup, places: Sequence[Position], reference: Reference | None
-    ) -> dict[Position, Mending]:
+    ) -> dict[Position, RepairResult]:
         """Several rows, some at a time."""
-        done: dict[Position, Mending] = {}
+        done: dict[Position, RepairResult] = {}
         for start in range(0, len(places), AT_ONCE):
             part = places[start : start + AT_ONCE]
-            outcomes = await asyncio.gather(*(self.mend(group, place, reference) for place in part))
+            outcomes = await asyncio.gather(*(self.repair(group, place, reference) for place in part))
             done.update(zip(part, outcomes, strict=True))
         return done
 
-    async def mend(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> Mending:
+    async def repair(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> RepairResult:
         """The row at ``place``."""
         async with group.requests.locks.held(lock_of(place)):
-            return await self.mend_held(group, place, reference)
+            return await self.repair_held(group, place, reference)
 
-    async def mend_held(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> Mending:
-        """As :meth:`mend`, by whoever holds the key's lock."""
+    async def repair_held(
+        self, group: HostedGroup, place: Position, reference: Reference | None = None
+    ) -> RepairResult:
+        """As :meth:`repair`, by whoever holds the key's lock."""
         if not group.leads():
-            return Mending.NOT_DONE
+            return RepairResult.NOT_DONE
         ballot, upto = group.replica.ballot, group.replica.applied_lsn
         rows = await self._replicas.rows(group, WhatRow(group.name, place, upto), ROW_SECONDS)
         now: dict[str, Vote] = {name: vote_of(said.row) for name, said in rows.items() if said.applied >= upto}
-        votes = with_witnesses(now, {name: vote_of(said.row) for name, said in rows.items() if said.applied < upto})
+        votes = with_corroboration(now, {name: vote_of(said.row) for name, said in rows.items() if said.applied < upto})
         settlement = settle(_with_archive(votes, group, place, reference, upto))
         if settlement.verdict is Verdict.UNDECIDED and (said := logged(group, place, upto)) is not None:
             settlement = settle({**votes, ARCHIVE: said})
@@ -82,38 +84,38 @@ class Mender:
             reference = await self._reference(group, upto)
             settlement = settle(_with_archive(votes, group, place, reference, upto))
         if group.replica.ballot != ballot or not group.leads():
-            return Mending.NOT_DONE
+            return RepairResult.NOT_DONE
         return await self._carry_out(group, place, settlement)
 
-    async def _carry_out(self, group: HostedGroup, place: Position, settlement: Settlement) -> Mending:
+    async def _carry_out(self, group: HostedGroup, place: Position, settlement: Settlement) -> RepairResult:
         match settlement.verdict:
             case Verdict.AGREED:
-                return Mending.AGREED
+                return RepairResult.AGREED
             case Verdict.UNDECIDED:
                 self._metrics.mismatches.inc()
                 self._metrics.undecided.inc()
                 logger.info("%s: %s: no majority for the row at %s", self._node.name, group.name, place)
-                return Mending.UNDECIDED
+                return RepairResult.UNDECIDED
             case Verdict.ARCHIVE_DIFFERS:
                 self._metrics.mismatches.inc()
                 logger.info("%s: %s: the archive has another row at %s", self._node.name, group.name, place)
-                return Mending.ARCHIVE_DIFFERS
+                return RepairResult.ARCHIVE_DIFFERS
             case _:
                 return await self._rewrite(group, place, settlement)
 
-    async def _rewrite(self, group: HostedGroup, place: Position, settlement: Settlement) -> Mending:
+    async def _rewrite(self, group: HostedGroup, place: Position, settlement: Settlement) -> RepairResult:
         if self._node.log.full or self._node.sheds_writes():
-            return Mending.NOT_DONE
+            return RepairResult.NOT_DONE
         decision = await group.propose(self._payload(group, place, settlement.row), must_serve=False)
         if not isinstance(decision, Accepted):
-            return Mending.NOT_DONE
+            return RepairResult.NOT_DONE
         self._metrics.mismatches.inc()
         self._metrics.repaired.inc()
         wrong = ", ".join(settlement.wrong)
         logger.info(
             "%s: %s: %s the row at %s, wrong on %s", self._node.name, group.name, settlement.verdict, place, wrong
         )
-        return Mending.REPAIRED
+        return RepairResult.REPAIRED
 
     def _payload(self, group: HostedGroup, place: Position, row: Row | None) -> bytes:
         """A change, as a customer's write makes one. A row where no item can be is nothing that the log, or the archive, knows of."""
