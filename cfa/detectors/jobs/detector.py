@@ -65,6 +65,10 @@ class JobDetector:
             job.record_downtime(min(self.listening_at, at), at)
         self.listening_at = at
 
+    def expects_ping(self, at: float) -> bool:
+        """Return whether a crash now could excuse a run, so that ``listening_at`` should be stored often."""
+        return any(job.expects_ping(at) for job in self.jobs.values())
+
     def receive(self, service: str, ping: Ping, at: float) -> list[IncidentEvent]:
         """Apply a job's ping."""
         self._job(service, at).receive(ping, at)

@@ -116,6 +116,11 @@ class Job:
         """True if the last run ended shortly before a cron time."""
         return self.state.last_end_at is not None and self.schedule.is_early(self.state.last_end_at)
 
+    def expects_ping(self, at: float) -> bool:
+        """Return whether the window for the due ping is open, or opens within a short restart."""
+        opens_at, _ = self._window
+        return at >= opens_at - HOLD_SECONDS
+
     def receive(self, ping: Ping, at: float) -> None:
         """Apply a ping."""
         state = self.state

@@ -317,3 +317,11 @@ def test_cron_uses_its_own_time_zone_or_else_the_top_level_one(own, hour):
     story = JobStory({"backup": {"heartbeat": NIGHTLY | own}}, time_zone="Europe/Berlin")
     story.wait(12 * HOUR)
     assert story.pages() == [hour]
+
+
+def test_a_ping_is_expected_from_shortly_before_its_window():
+    story = after_first_run()
+    jobs = story.evaluator.jobs
+    assert not jobs.expects_ping(story.now + DAY - 60)
+    assert jobs.expects_ping(story.now + DAY - 10)
+    assert jobs.expects_ping(story.now + DAY + HOUR - 1)
