@@ -1,50 +1,153 @@
-"""Play worlds and check the promises of paging. The exit status is 1 if one is broken."""
+"""Play worlds and check the promises of paging. The exit status is 1 if one is broken, known failures aside."""
 
 import argparse
 import sys
+import time
+from collections import Counter
+from collections.abc import Sequence
 
+from tests.worlds.allowances import Allowance
+from tests.worlds.ci_seeds import CI_SHARDS
+from tests.worlds.coverage import choose_shards, situations, worlds_by_rule
+from tests.worlds.oracle import examine, unexpected
 from tests.worlds.play import play
-from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
-from tests.worlds.stories import tell
+from tests.worlds.saving import SavedWorld, load, save, saved_names, what_breaks
+from tests.worlds.search import PROMISES, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
+from tests.worlds.sharpness import measure
+from tests.worlds.stories import shrink, tell
 
 
 def main() -> int:
+    options = _parse_arguments()
+    trial = TRIALS[options.trial]
+    seeds = range(options.first, options.first + options.seeds)
+    collect_garbage_rarely()
+    if options.ci:
+        return _play_as_ci(options.jobs)
+    if options.saved:
+        return _tell_saved(options.saved)
+    if options.save:
+        return _save(options.seed, trial, options.save)
+    if options.seed is not None:
+        return _tell(options.seed, trial)
+    if options.measure:
+        return _measure(seeds)
+    if options.choose:
+        return _choose(seeds)
+    return _search(seeds, trial, options.jobs)
+
+
+def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser("python -m tests.worlds", description=__doc__)
     parser.add_argument("--seeds", type=int, default=100, help="how many seeds to play")
     parser.add_argument("--first", type=int, default=0, help="the first of them")
-    parser.add_argument("--seconds", type=float, default=float("inf"), help="start no seed after this time")
     parser.add_argument("--jobs", type=int, default=2, help="the number of processes")
     parser.add_argument("--seed", type=int, help="tell this seed's whole story, and a short one for each broken rule")
-    parser.add_argument("--twins", action="store_true", help="compare each world with and without reloads of others")
-    parser.add_argument("--healthy-twins", action="store_true", help="compare downtime with further healthy checks")
-    parser.add_argument("--teams", action="store_true", help="play small worlds about escalations and hours")
+    parser.add_argument("--save", metavar="NAME", help="shrink the world of --seed, and keep it as saved/NAME.yaml")
+    parser.add_argument("--saved", metavar="NAME", choices=saved_names(), help="tell a saved world's story")
+    parser.add_argument("--ci", action="store_true", help="play exactly CI's worlds, and stop at the first broken rule")
+    parser.add_argument("--measure", action="store_true", help="count tested rules, allowances and noticed damage")
+    parser.add_argument("--choose", action="store_true", help="choose CI's seeds from among these")
+    trials = {
+        "twins": "compare each world with and without reloads of other services",
+        "healthy-twins": "compare downtime with and without further healthy checks",
+        "teams": "play small worlds about escalations and hours",
+    }
+    for name, text in trials.items():
+        parser.add_argument(f"--{name}", dest="trial", action="store_const", const=name, help=text)
+    parser.set_defaults(trial=PROMISES.name)
     options = parser.parse_args()
-    trial = TWINS if options.twins else HEALTHY_TWINS if options.healthy_twins else PROMISES
-    trial = TEAMS if options.teams else trial
-    return _search(options, trial) if options.seed is None else _tell(options.seed, trial)
+    if options.save and options.seed is None:
+        parser.error("--save needs --seed")
+    return options
+
+
+def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
+    """List the seeds that fail, and tell the story of the first."""
+    failed, known = [], Counter()
+    for seed, violations in search(seeds, trial, jobs=jobs):
+        known.update({each.known_failure for each in violations if each.known_failure})
+        if broken := unexpected(violations):
+            failed.append((seed, broken[0]))
+            _say(f"seed {seed}: {', '.join(what_breaks(broken))}")
+    if failed:
+        _say(f"\n{story(*failed[0], trial)}\n")
+    for name, count in known.most_common():
+        _say(f"expected failure in {count} seeds: {name}")
+    _say(f"{len(seeds)} seeds, of which {len(failed)} broke a promise")
+    return int(bool(failed))
+
+
+def _play_as_ci(jobs: int) -> int:
+    seeds = [seed for shard in CI_SHARDS for seed in shard]
+    for seed, violations in search(seeds, jobs=jobs):
+        if broken := unexpected(violations):
+            _say(f"seed {seed} breaks {broken[0].rule}: {broken[0].text}\nsee: {command_for(seed)}")
+            return 1
+    for name in saved_names():
+        saved = load(name)
+        violations = TRIALS[saved.trial].judge(play(saved.world))
+        if what_breaks(violations) != saved.breaks:
+            found, expected = (", ".join(each) or "nothing" for each in (what_breaks(violations), saved.breaks))
+            _say(f"{name} breaks {found} instead of {expected}\nsee: python -m tests.worlds --saved {name}")
+            return 1
+    _say(f"{len(seeds)} seeds and {len(saved_names())} saved worlds, of which none broke a promise")
+    return 0
 
 
 def _tell(seed: int, trial: Trial) -> int:
     record = play(trial.generate(seed))
     violations = trial.judge(record)
     _say(tell(record, violations, most=None))
-    for violation in {each.rule: each for each in reversed(violations)}.values():
+    first_by_rule = {each.rule: each for each in reversed(unexpected(violations))}
+    for violation in first_by_rule.values():
         _say(f"\n{story(seed, violation, trial)}")
-    return int(bool(violations))
+    return int(bool(first_by_rule))
 
 
-def _search(options: argparse.Namespace, trial: Trial) -> int:
-    """List the seeds that fail, and tell the story of the first."""
-    seeds, played, failed = range(options.first, options.first + options.seeds), 0, []
-    for seed, violations in search(seeds, trial, jobs=options.jobs, seconds=options.seconds):
-        played += 1
-        if violations:
-            failed.append((seed, violations[0]))
-            _say(f"seed {seed}: {', '.join(dict.fromkeys(each.rule for each in violations))}")
-    if failed:
-        _say(f"\n{story(*failed[0], trial)}\n")
-    _say(f"{played} seeds, of which {len(failed)} broke a promise")
-    return int(bool(failed))
+def _tell_saved(name: str) -> int:
+    saved = load(name)
+    record = play(saved.world)
+    violations = TRIALS[saved.trial].judge(record)
+    _say(f"{saved.about}\n{tell(record, violations, most=None)}")
+    return int(what_breaks(violations) != saved.breaks)
+
+
+def _save(seed: int, trial: Trial, name: str) -> int:
+    record = play(trial.generate(seed))
+    violations = trial.judge(record)
+    if violations:
+        record, _ = shrink(record.world, (unexpected(violations) or violations)[0], trial.judge)
+    saved = SavedWorld("Say here what happens.", record.world, trial.name, what_breaks(trial.judge(record)))
+    _say(f"wrote {save(name, saved)}")
+    return 0
+
+
+def _measure(seeds: Sequence[int]) -> int:
+    records = [play(PROMISES.generate(seed)) for seed in seeds]
+    verdicts = [examine(record) for record in records]
+    _say(f"Of {len(seeds)} worlds, so many test each rule:")
+    for rule, count in worlds_by_rule(verdicts).most_common():
+        _say(f"{count:6}  {rule}")
+    _say("\nSo many use each allowance, apart from the fixed margins:")
+    for allowance in Allowance:
+        if not allowance.seconds:
+            _say(f"{sum(allowance in verdict.allowed for verdict in verdicts):6}  {allowance.reason}")
+    _say("\nThe oracle notices so much damage:")
+    for name, score in measure(records).items():
+        _say(f"{score.noticed:6} of {score.done:<5} {name}")
+    return 0
+
+
+def _choose(seeds: Sequence[int]) -> int:
+    found, costs = {}, {}
+    for seed in seeds:
+        began = time.process_time()
+        record = play(PROMISES.generate(seed))
+        costs[seed] = time.process_time() - began
+        found[seed] = situations(record, examine(record))
+    _say(f"For ci_seeds.py: {choose_shards(found, costs, size=len(CI_SHARDS[0]))}")
+    return 0
 
 
 def _say(text: str) -> None:

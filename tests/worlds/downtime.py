@@ -1,31 +1,112 @@
-"""Judge the downtime that fivenines shows: each outage counts, to within an interval and a timeout at each end."""
+"""Judge the downtime that fivenines shows against the requests that each service received.
+
+An outage counts from its first failed request to the next good one, to the second. Time in an excluded maintenance
+window does not count. Where the requests leave the ends open, each may be off by an interval and a timeout.
+"""
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from math import inf
 
-from tests.worlds.truth import CANARY_ABSENCES, ENGINE_ABSENCES, SLACK, Truth, Violation
-from tests.worlds.world import CLOCK_STEPS, Service
+from tests.worlds.allowances import Allowance
+from tests.worlds.record import Act, Downtime, Hit
+from tests.worlds.truth import (
+    CANARY_ABSENCES,
+    CANARY_PAUSES,
+    ENGINE_ABSENCES,
+    LAPSE,
+    RECOVERY,
+    SLACK,
+    Span,
+    Truth,
+    Violation,
+)
+from tests.worlds.world import CLOCK_STEPS, RELOADS, Event, Service
 
-Span = tuple[float, float]
 ALWAYS = [(0.0, inf)]
+ROUNDING = Allowance.ROUNDING.seconds
 
 
 def wrong_downtime(truth: Truth) -> Iterator[Violation]:
-    """Yield a violation for downtime that is missing, that never happened, or that is not the sum of its stretches."""
-    for name, (seconds, stretches) in truth.record.downtime.items():
-        service = truth.services[name]
-        shown = ", ".join(f"{start:.0f} to {end:.0f} s" for start, end, _ in stretches) or "none"
-        possible = _possible(truth, service)
-        certain = _by_the_clock(truth, _certain(truth, service))
-        wrong = {
-            "missing_downtime": _without(certain, [(start, end) for start, end, share in stretches if share == 1]),
-            "false_downtime": _without([(start, end) for start, end, _ in stretches], possible),
-        }
-        for rule, spans in wrong.items():
-            for start, end in spans[:1]:
-                yield Violation(truth.world.seconds, rule, f"{name} from {start:.1f} to {end:.1f} s; it has {shown}")
-        if abs(seconds - sum((end - start) * share for start, end, share in stretches)) > 0.01:
-            yield Violation(truth.world.seconds, "downtime_sum", f"{name} has {seconds:g} s in all, but {shown}")
+    """Yield a violation for downtime that is missing, that never happened, or that the figures do not add up to."""
+    for name, downtime in truth.record.downtime.items():
+        yield from _wrong_stretches(truth, truth.services[name], downtime)
+        yield from _wrong_figures(truth, truth.services[name], downtime)
+
+
+def _wrong_stretches(truth: Truth, service: Service, downtime: Downtime) -> Iterator[Violation]:
+    counted = [(start, end) for start, end, _ in downtime.stretches]
+    counted_in_full = [(start, end) for start, end, share in downtime.stretches if share == 1]
+    shown = ", ".join(f"{start:.0f} to {end:.0f} s" for start, end in counted) or "none"
+    certain, possible = _certain(truth, service), _possible(truth, service)
+    surely_excluded, maybe_excluded = _excluded(truth, service)
+    owed = _by_the_clock(truth, _without(certain, maybe_excluded))
+    # Each rule has the times that test it, and those in which it is broken.
+    rules = {
+        "missing_downtime": (owed, _without(owed, counted_in_full)),
+        "false_downtime": (counted, _without(counted, possible)),
+        "excluded_downtime": (_within(certain, surely_excluded), _within(counted, surely_excluded)),
+    }
+    for rule, (tested, wrong) in rules.items():
+        for start, end in (wrong or tested)[:1]:
+            text = f"{service.name} from {start:.1f} to {end:.1f} s; it has {shown}"
+            yield from truth.check(not wrong, Violation(truth.world.seconds, rule, text, service.name))
+
+
+def _wrong_figures(truth: Truth, service: Service, downtime: Downtime) -> Iterator[Violation]:
+    """The downtime is the sum of its stretches, and the uptime is the rest of the time in which a canary ran."""
+
+    def check(is_right: bool, rule: str, text: str) -> list[Violation]:
+        return truth.check(is_right, Violation(truth.world.seconds, rule, f"{service.name} {text}", service.name))
+
+    total = sum((end - start) * share for start, end, share in downtime.stretches)
+    if total or downtime.seconds:
+        text = f"has {downtime.seconds:g} s in all, but its stretches have {total:g} s"
+        yield from check(abs(downtime.seconds - total) <= 0.01, "downtime_sum", text)
+    watched = downtime.watched_seconds
+    if not watched:
+        return
+    if downtime.seconds:
+        text = f"has an uptime of {downtime.uptime}, with {downtime.seconds:g} s down of {watched:g} s"
+        yield from check(abs(downtime.uptime - (1 - downtime.seconds / watched)) < 1e-6, "uptime", text)
+    if not truth.acts(("restore", *CLOCK_STEPS)) and not any(truth.edits(service, kind) for kind in ("add", "remove")):
+        least, most = _watched_seconds(truth, service)
+        text = f"was watched for {least:.0f} to {most:.0f} s, not {watched:g} s"
+        yield from check(least <= watched <= most, "watched_time", text)
+
+
+def _watched_seconds(truth: Truth, service: Service) -> tuple[float, float]:
+    """Return the least and the most time that may count as watched. A short pause of the canaries may."""
+    end = _known_until(truth)
+    gaps = _without([(0.0, truth.world.seconds)], _running(truth))
+    least = end - SLACK - sum(until - since + _margin(service) + SLACK for since, until in gaps)
+    most = truth.world.seconds + SLACK - sum(max(0.0, until - since - LAPSE - SLACK) for since, until in gaps)
+    return least, most
+
+
+def _excluded(truth: Truth, service: Service) -> tuple[list[Span], list[Span]]:
+    """Return the times that excluded windows surely take out of a service's downtime, and those that they may."""
+    surely, maybe = [], []
+    is_engine_there = not truth.acts(ENGINE_ABSENCES, truth.world.seconds - SLACK)
+    for window in truth.acts(("maintenance",)):
+        if not window.is_excluded:
+            continue
+        inner = [(window.at + ROUNDING, window.end - ROUNDING)] if is_engine_there else []
+        outer = [(_planned_start(truth, window) - ROUNDING, window.end + ROUNDING)]
+        if service.name in window.services:
+            surely += inner
+            maybe += outer
+        for needed in truth.needed_by(service):
+            if needed.name in window.services and not needed.is_job:
+                surely += _within(inner, _certain(truth, needed))
+                maybe += _within(outer, _possible(truth, needed))
+    return surely, maybe
+
+
+def _planned_start(truth: Truth, window: Act) -> float:
+    """Return the start that a window was given. It lies in the past if the engine was slow to take it."""
+    events = [each for name in window.services for each in truth.world.happenings(("maintenance",), name)]
+    return min([window.at, *(each.at for each in events if each.at <= window.at < each.end)])
 
 
 def tolerance(truth: Truth, service: Service) -> float:
@@ -48,24 +129,84 @@ def _failing(truth: Truth, service: Service) -> list[Span]:
 
 def _possible(truth: Truth, service: Service) -> list[Span]:
     """Return the times that may count as downtime. An open outage keeps its length when the clock is set back."""
-    failing, recovery = _failing(truth, service), truth.seconds_to_recover(service)
+    measured = [each for each in truth.outages(service) if _is_measurable(truth, service, each)]
+    exact = [span for outage in measured for span in _longest_by_requests(truth, service, outage)]
+    failing = [span for span in _failing(truth, service) if span not in {(each.at, each.end) for each in measured}]
+    recovery = truth.seconds_to_recover(service)
     spans = _by_the_clock(truth, failing)
     for step in truth.world.happenings(("clock",), ""):
         moved = [(start, min(end, step.at)) for start, end in failing if start < step.at < truth.after(end, recovery)]
         spans += [(start - step.seconds, end - step.seconds) for start, end in _by_the_clock(truth, moved)]
-    return [(start - _margin(service), end + _margin(service)) for start, end in spans]
+    return exact + [(start - _margin(service), end + _margin(service)) for start, end in spans]
 
 
 def _certain(truth: Truth, service: Service) -> list[Span]:
     """Return the times that must count as downtime."""
-    end, margin = truth.world.seconds, _margin(service)
-    known_until = min((act.at for act in truth.acts(ENGINE_ABSENCES, end - SLACK)), default=end) - SLACK
-    outages = [(each.at, each.end) for each in truth.outages(service)]
-    watched = _without(outages, [*_without(ALWAYS, _running(truth)), *_lost(truth), (known_until, inf)])
-    # Watched time ends with the last report before a step forward: up to two seconds earlier, and rounded.
-    # The step looks like a time in which fivenines was off, so watching begins again with the next probe.
-    unreported = [(step.at - 2.5, step.at + service.every) for step in truth.world.happenings(("clock_ahead",), "")]
-    return _without([(start + margin, end - margin) for start, end in watched if end - start > 2 * margin], unreported)
+    margin, unknown = _margin(service), [(_known_until(truth), inf)]
+    unwatched = [*_without(ALWAYS, _running(truth)), *_lost(truth), *unknown]
+    spans = []
+    for outage in truth.outages(service):
+        watched = _without([(outage.at, outage.end)], unwatched)
+        spans += [(start + margin, end - margin) for start, end in watched if end - start > 2 * margin]
+        if _is_measurable(truth, service, outage):
+            spans += _without(_shortest_by_requests(truth, service, outage), unknown)
+    steps = truth.world.happenings(("clock_ahead",), "")
+    truth.allows(Allowance.STEP_FORWARD, steps and spans)
+    return _without(spans, [(step.at - Allowance.LAST_REPORT.seconds, step.at + service.every) for step in steps])
+
+
+def _known_until(truth: Truth) -> float:
+    """Return the time up to which the engine had the results when the world ended."""
+    end = truth.world.seconds
+    return min((act.at for act in truth.acts(ENGINE_ABSENCES, end - SLACK)), default=end) - SLACK
+
+
+def _is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
+    """Return whether the recorded requests say to the second how long an outage counts."""
+    since, until = outage.at - _margin(service), outage.end + _margin(service) + SLACK
+    is_disturbed = (
+        not truth.hits(service)
+        or truth.acts(("restore", *CLOCK_STEPS))
+        or truth.acts((*CANARY_ABSENCES, *CANARY_PAUSES), since - LAPSE, until)
+        or any(truth.edits(service, kind, since, until) for kind in RELOADS)
+        or truth.world.happenings(("cut", "last_gasp"), service.name)
+    )
+    if truth.allows(Allowance.UNCERTAIN_ENDS, is_disturbed):
+        return False
+    lengths = [failed[-1].at - failed[0].at if failed else 0.0 for failed, _ in _runs(truth.hits(service), outage)]
+    is_short = min(lengths) < max(RECOVERY, service.page_after or 30, service.every) + 2 * ROUNDING
+    return not truth.allows(Allowance.SAMPLED_FAILURES, is_short and truth.may_be_intermittent(service))
+
+
+def _runs(hits: list[Hit], outage: Event) -> Iterator[tuple[list[Hit], float]]:
+    """Yield for each check and location the requests that failed in an outage, and the time of its next good one."""
+    for check in sorted({(hit.location, hit.is_extra_check) for hit in hits}):
+        own = [hit for hit in hits if (hit.location, hit.is_extra_check) == check]
+        failed = [hit for hit in own if outage.at <= hit.at < outage.end and hit.answer != "ok"]
+        last_at = failed[-1].at if failed else outage.at
+        yield failed, next((hit.at for hit in own if hit.at > last_at and hit.answer == "ok"), inf)
+
+
+def _longest_by_requests(truth: Truth, service: Service, outage: Event) -> list[Span]:
+    """Return the times from any check's first failure to its next success."""
+    hits = [hit for hit in truth.record.hits if hit.service == service.name]
+    return [(failed[0].at - ROUNDING, good_at + ROUNDING) for failed, good_at in _runs(hits, outage) if failed]
+
+
+def _shortest_by_requests(truth: Truth, service: Service, outage: Event) -> list[Span]:
+    """Return the time in which every location was failing, if each had confirmed that before any succeeded."""
+    # A failure in the same second as a success counts as neither.
+    good = [hit.at for hit in truth.hits(service) if hit.answer == "ok" and hit.at < outage.at]
+    clear_from = max(outage.at, max(good, default=-inf) + ROUNDING)
+    runs = list(_runs(truth.hits(service), replace(outage, at=clear_from, seconds=outage.end - clear_from)))
+    if len(runs) < truth.world.locations or any(len(failed) < 2 for failed, _ in runs):
+        return []
+    start = max(failed[0].at for failed, _ in runs)
+    confirmed_at = max(truth.ended_by(failed[1]) for failed, _ in runs)
+    end = min(good_at for _, good_at in runs)
+    if confirmed_at + 2 * ROUNDING > min(end, _known_until(truth)):
+        return []
+    return [(start + ROUNDING, end - 1.5 * ROUNDING)]
 
 
 def _running(truth: Truth, but: str = "") -> Iterator[Span]:
@@ -93,6 +234,10 @@ def _by_the_clock(truth: Truth, spans: list[Span]) -> list[Span]:
         spans = _without(spans, [(-inf, step.at)])
         offset += step.seconds if step.kind == "clock_ahead" else -step.seconds
     return shown + [(start + offset, end + offset) for start, end in spans]
+
+
+def _within(spans: list[Span], limits: list[Span]) -> list[Span]:
+    return _without(spans, _without([(-inf, inf)], limits))
 
 
 def _without(spans: list[Span], holes: Iterable[Span]) -> list[Span]:

@@ -1,6 +1,7 @@
 """The only contact with the alarm engine: start, kill, back up and restore it, and act as an operator or a job."""
 
 import asyncio
+import itertools
 import json
 import sqlite3
 import time
@@ -15,6 +16,7 @@ from aiohttp.web import HTTPNotFound
 from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.refusal import refusal
 from cfa.process import Ports, build
 from cfa.state.database import StateStore
 from dashboards.console.incident import silence_scope
@@ -38,8 +40,10 @@ def posts_go_to(receive):
 
     async def post_bytes(poster, body, headers=None):
         status, wait = await receive(poster.url, body, headers or {})
+        if status is None:
+            raise DeliveryFailed("no response within 30 s")
         if status != 200:
-            raise DeliveryFailed(f"HTTP {status}" if status else "no response within 30 s", wait_seconds=wait)
+            raise refusal(status, "", wait)
         return ""
 
     async def close(_poster):
@@ -58,6 +62,7 @@ class EngineProcess(Process):
         self._path: Path = config.cfa.data_dir / "cfa.sqlite"
         self._reloaded = asyncio.Event()
         self._reloaded.set()
+        self._mute_numbers = itertools.count(1)
 
     async def start(self) -> None:
         """Start from the stored state."""
@@ -130,29 +135,39 @@ class EngineProcess(Process):
         except TimeoutError:
             return False
 
-    def downtime(self, service: str, epoch: float) -> Downtime:
+    async def downtime(self, service: str, epoch: float) -> Downtime:
         """Return all of a service's downtime, with times from ``epoch``. A stopped engine gives what it last knew."""
-        book = self._built.api.services.uptime.book()
+        uptime = self._built.api.services.uptime
+        if self.is_running and self._unpaused.is_set():
+            await uptime.record(time.time())  # this reads the maintenance windows, as a request for the figures does
+        book = uptime.book()
         timeline, period = book.timeline(service), (book.record.since, book.at)
         stretches = [(start - epoch, end - epoch, share) for start, end, share in timeline.stretches(*period)]
-        return Downtime(timeline.uptime(*period, 0.999).downtime_seconds or 0.0, stretches)
+        figures = timeline.uptime(*period, 0.999)
+        return Downtime(figures.downtime_seconds or 0.0, stretches, figures.watched_seconds, figures.uptime)
 
     async def incident(self, name: str) -> dict | None:
         """Return an incident as the console gets it."""
         return await self._request("GET", f"/v1/incidents/{name}")
 
-    async def act(self, kind: str, incident: dict) -> bool:
+    async def act(self, kind: str, incident: dict, **fields) -> bool:
         """Acknowledge or resolve an incident, and return whether that was accepted."""
-        return await self._request("POST", f"/v1/incidents/{incident['id']}/{kind}") is not None
+        return await self._request("POST", f"/v1/incidents/{incident['id']}/{kind}", **fields) is not None
 
-    async def silence(self, scope: dict, seconds: float) -> bool:
-        """Add a silence, and return whether it was accepted."""
-        name = f"s-{time.monotonic_ns():x}"
-        return await self._request("POST", "/v1/silences", scope=scope, for_seconds=seconds, id=name) is not None
+    async def mute(self, kind: str, scope: dict, seconds: float, **fields) -> str | None:
+        """Add a ``silence`` or a ``maintenance`` window. Return its path, or None if it was not accepted."""
+        path = "/v1/silences" if kind == "silence" else "/v1/maintenance"
+        name = f"{kind[0]}-{next(self._mute_numbers)}"
+        response = await self._request("POST", path, scope=scope, for_seconds=seconds, id=name, **fields)
+        return None if response is None else f"{path}/{name}"
 
-    async def press_silence(self, incident: dict, seconds: float) -> bool:
+    async def end_mute(self, path: str) -> bool:
+        """End a silence or a window early, and return whether that was accepted."""
+        return await self._request("DELETE", f"{path}?by=ada") is not None
+
+    async def press_silence(self, incident: dict, seconds: float) -> str | None:
         """Send what the console's Silence button sends."""
-        return await self.silence(silence_scope(msgspec.convert(incident, Incident)), seconds)
+        return await self.mute("silence", silence_scope(msgspec.convert(incident, Incident)), seconds)
 
     async def _request(self, method: str, path: str, **fields) -> dict | None:
         """Call a route as an operator. Return its response, or None if the engine is away or rejects the request."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from math import inf
 
-from tests.worlds.failures import ROUNDING_SECONDS
+from tests.worlds.allowances import Allowance
 from tests.worlds.record import Hit
 from tests.worlds.truth import RECOVERY, Belief, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, Destination
@@ -22,11 +22,13 @@ def unproven_recovery(truth: Truth, destination: Destination, belief: Belief) ->
         return
     hits = [hit for hit in truth.hits(service) if hit.at < ending.at and not truth.is_lost(hit)]
     failed_at = next((hit.at for hit in hits if hit.answer != "ok"), inf)
-    needed = RECOVERY - ROUNDING_SECONDS - truth.lateness() if service.retry_limit is None else 0.0
+    needed = RECOVERY - Allowance.ROUNDING.seconds - truth.lateness() if service.retry_limit is None else 0.0
     # Whatever had arrived when the failure was announced has not ended it.
     since = truth.decided_from(belief.first) - service.within
-    if failed_at < inf and _longest_health([hit for hit in hits if hit.at > failed_at], since) < needed:
-        yield Violation(ending.at, "unproven_recovery", f"{destination.name} is told that {service.name} is back")
+    if failed_at < inf:
+        is_proven = _longest_health([hit for hit in hits if hit.at > failed_at], since) >= needed
+        text = f"{destination.name} is told that {service.name} is back"
+        yield from truth.check(is_proven, Violation(ending.at, "unproven_recovery", text))
 
 
 def _longest_health(hits: list[Hit], since: float) -> float:

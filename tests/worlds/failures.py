@@ -3,13 +3,12 @@
 from collections.abc import Iterator
 from itertools import groupby
 
+from tests.worlds.allowances import Allowance
 from tests.worlds.record import Hit
 from tests.worlds.world import Service
 
 WINDOW_SECONDS = 600.0
 SPANS, MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO = 3, 4, 0.05
-ROUNDING_SECONDS = 1.0
-"""Successes are reported by the second."""
 
 
 class Failures:
@@ -38,7 +37,7 @@ class Failures:
         return any(self._is_partial_at(hit, span) for run in self._runs for hit in run)
 
     def _is_partial_at(self, latest: Hit, span: float) -> bool:
-        margin = ROUNDING_SECONDS + self._lateness
+        margin = Allowance.ROUNDING.seconds + self._lateness
         recent = [hit for hit in self._hits if hit.location == latest.location]
         ages = [latest.at - hit.at for hit in recent if hit.answer != "ok"]
         ages = [age for age in ages if 0 <= age < SPANS * span + margin]

@@ -3,10 +3,11 @@
 from dataclasses import replace
 from random import Random
 
+from tests.worlds.long_outages import MONITORING_PLOTS, SERVICE_PLOTS, world_with_long_outages
 from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
 from tests.worlds.repeats import with_repeats
 from tests.worlds.teams import with_teams
-from tests.worlds.world import ABSENCES, CONDITIONS, KINDS, OUTAGES, Destination, Event, Service, World
+from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, KINDS, OUTAGES, Destination, Event, Service, World
 
 NAMES = (
     *("alder", "aspen", "beech", "birch", "cedar", "cherry", "cypress", "elm", "fir", "hazel"),
@@ -19,12 +20,27 @@ TIMINGS = {(1, 1): 1, (2, 2): 1, (5, 2): 4, (10, 5): 6, (30, 10): 4, (60, 30): 6
 
 def generate(seed: int) -> World:
     """Return the world of a seed. Two in five use ``teams``, which changes none of their events."""
-    world, rng = without_teams(seed), Random(f"teams {seed}")
+    world, rng = _without_teams(seed), Random(f"teams {seed}")
+    world = _with_group_intervals(Random(f"Alertmanager {seed}"), world)
     return with_teams(rng, world) if rng.random() < 0.4 else world
 
 
-def without_teams(seed: int) -> World:
-    """Return a seed's plain world. In half of them, something happens to fivenines itself. One in ten has repeats."""
+def _with_group_intervals(rng: Random, world: World) -> World:
+    destinations = (
+        replace(each, group_interval=rng.choice([10, 30, 300])) if each.kind == "alertmanager" else each
+        for each in world.destinations
+    )
+    return replace(world, destinations=tuple(destinations))
+
+
+def _without_teams(seed: int) -> World:
+    """Return a seed's plain world. Nine in twenty have long outages, and two have repeats.
+
+    In half of the others, something happens to fivenines itself.
+    """
+    if seed % 10 in (1, 3, 7, 9) or seed % 20 == 0:
+        world = world_with_long_outages(seed, SERVICE_PLOTS if seed % 20 else MONITORING_PLOTS)
+        return replace(world, events=_possible(world, world.events))
     if seed % 10 == 5:
         world = with_repeats(Random(f"repeats {seed}"), _with_plots(seed))
         return replace(world, events=_possible(world, world.events))
@@ -47,6 +63,8 @@ def without_teams(seed: int) -> World:
     for service, choices in zip(services, plots, strict=True):
         world = add_mishap(rng, world, service, choices)
     added = world.events[len(events) :]
+    if any(event.kind in CLOCK_STEPS for event in added):  # a step would move the windows
+        world = replace(world, events=tuple(event for event in world.events if event.kind != "maintenance"))
     calm_at = max(event.at + event.delay + event.seconds % FOREVER for event in added)
     world = replace(world, seconds=max(world.seconds, round(calm_at) + rng.choice([20, 60, 100])))
     return replace(world, events=_possible(world, world.events))
@@ -73,9 +91,21 @@ def _with_plots(seed: int) -> World:
         outage = rng.choice([event for event in events if event.kind in (*OUTAGES, "cut")])
         events.append(_disturbance(rng, world, outage))
     events += _unseen(rng, rng.choice(services), rng.uniform(10, seconds / 2)) if rng.random() < 0.06 else []
-    events = _possible(world, events)
+    events = _possible(world, _with_windows(Random(f"windows {seed}"), events))
     calm_at = max((event.end for event in events if event.kind in (*OUTAGES, *ABSENCES, "cut")), default=0.0)
     return replace(world, events=events, seconds=min(seconds, round(calm_at) + (150 if seconds < 1000 else 800)))
+
+
+def _with_windows(rng: Random, events: list[Event]) -> list[Event]:
+    """Turn half of the silences into maintenance windows, unless the clock or a restore would move or lose them."""
+    if any(event.kind in ("clock", "restore") for event in events):
+        return events
+    return [
+        replace(event, kind="maintenance", is_excluded=rng.random() < 0.5)
+        if event.kind == "silence" and rng.random() < 0.5
+        else event
+        for event in events
+    ]
 
 
 def _services(rng, teams, seconds) -> tuple[Service, ...]:

@@ -37,9 +37,11 @@ def ticket_delivered_by(truth: Truth, destination: Destination, due_at: float) -
 def ticket_out_of_hours(truth: Truth, destination: Destination, message: Message) -> Iterator[Violation]:
     """Yield a violation for a ticket that cannot have been sent within its team's hours."""
     world, must_wait = truth.world, message.kind == "ticket" and not URGENT.match(message.text)
-    if must_wait and not any(_in_hours(world, destination, truth.decided_from(message), message.at)):
+    team = world.team(destination.team)
+    if must_wait and team and team.hours:
+        is_in_hours = any(_in_hours(world, destination, truth.decided_from(message), message.at))
         text = f"{destination.name} gets a ticket on {local_time(world, message.at):%a at %T}"
-        yield Violation(message.at, "ticket_out_of_hours", text)
+        yield from truth.check(is_in_hours, Violation(message.at, "ticket_out_of_hours", text))
 
 
 def _in_hours(world: World, destination: Destination, since: float, until: float) -> Iterator[bool]:

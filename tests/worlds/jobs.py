@@ -7,7 +7,7 @@ from contextlib import nullcontext
 
 from fivenines_core.wire.ping import Ping
 from tests.worlds.engine import EngineProcess
-from tests.worlds.record import Hit, Record
+from tests.worlds.record import Hit, Record, RunEnd
 from tests.worlds.world import OUTAGES, Event, Service
 
 
@@ -58,5 +58,7 @@ class Job:
             await self._engine.is_reachable()
             kind = "start" if step == "start" else "fail" if self._trouble() == "error" else "success"
             if await self._engine.ping(self._service.name, Ping(kind=kind, run_id=run_id)):
+                if step == "end":
+                    self._record.run_ends.append(RunEnd(self._now(), self._service.name, kind == "success"))
                 return
             await asyncio.sleep(1.0)

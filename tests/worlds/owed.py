@@ -7,34 +7,38 @@ from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple
 
-from tests.worlds.hours import ticket_delivered_by
+from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
-from tests.worlds.truth import CANARY_ABSENCES, SLACK, STAYS_DOWN, Truth, Violation
-from tests.worlds.world import ABSENCES, CLOCK_STEPS, FALLBACK_SECONDS, Destination, Event, Service
-
-MIN_TICKET_SECONDS = 30.0
+from tests.worlds.truth import SLACK, STAYS_DOWN, Truth, Violation
+from tests.worlds.world import ABSENCES, FALLBACK_SECONDS, MUTES, Destination, Event, Service
 
 
-class Spell(NamedTuple):
-    """A part of an outage in which nothing excuses a destination's page. ``cause`` is the excuse that has ended."""
+class Excuse(NamedTuple):
+    """A time in which no page is owed. ``kind`` is that of the act behind it, or ``needs``."""
 
     since: float
     until: float
-    cause: str
+    kind: str
 
 
-def unpaid(truth: Truth) -> Iterator[Violation]:
+class Spell(NamedTuple):
+    """A part of an outage in which nothing excuses a destination's page. ``follows`` is the kind of excuse before it."""
+
+    since: float
+    until: float
+    follows: str
+
+
+def missing_messages(truth: Truth) -> Iterator[Violation]:
     """Yield a violation for each message that was owed and did not come."""
     for service in truth.world.services:
         for destination in truth.own_destinations(service):
             for outage in truth.outages(service):
-                yield from _Debt(truth, service, outage, destination).violations()
-            for cut in truth.world.happenings(("cut",), service.name):
-                yield from _missing_ticket(truth, service, cut, destination)
+                yield from _OwedMessages(truth, service, outage, destination).violations()
 
 
-class _Debt:
-    """What one outage owes one of its service's destinations."""
+class _OwedMessages:
+    """What one of a service's destinations must get for one outage."""
 
     def __init__(self, truth: Truth, service: Service, outage: Event, destination: Destination) -> None:
         self.truth, self.service, self.outage, self.destination = truth, service, outage, destination
@@ -44,57 +48,80 @@ class _Debt:
     def violations(self) -> Iterator[Violation]:
         """Yield what is missing."""
         truth, service = self.truth, self.service
-        if service.is_job and truth.acts(CLOCK_STEPS, self.outage.at - service.every, self.outage.end):
-            return  # a job's deadline is a time of day
         for spell in self._spells(self._excuses()):
-            due_at = truth.after(spell.since, truth.seconds_to_page(service, spell.since))
-            yield from self._named(spell, due_at)
+            yield from self._named(spell, truth.page_due(service, spell.since))
         for spell in self._spells(self._excuses() + self._times_as_follower()):
-            seconds = truth.seconds_to_page(service, spell.since)
-            due_at, stays_down_at = truth.after(spell.since, seconds), truth.after(spell.since, seconds + STAYS_DOWN)
-            seen_due_at = inf if spell.cause else truth.due_once_seen(service, self.outage)
-            if missing := [*self._paged(spell, due_at)] or [*self._paged(spell, seen_due_at, "paged_once_seen")]:
-                yield from missing
+            due_at = truth.page_due(service, spell.since)
+            seen_due_at = inf if spell.follows else truth.due_once_seen(service, self.outage)
+            if missing := self._paged(spell, due_at, "paged") or self._paged(spell, seen_due_at, "paged_once_seen"):
+                yield from missing  # everything else would only repeat this
                 continue
-            yield from self._paged_again(spell, due_at)
+            due_at = min(due_at, seen_due_at)
+            stays_down_at = truth.page_due(service, spell.since, STAYS_DOWN)
+            yield from self._paged_after_mute(spell, due_at)
+            yield from self._paged_after_restore(spell, due_at)
             yield from self._stays_down(spell, stays_down_at)
             yield from self._fallback(spell, due_at)
             yield from self._escalation(spell, stays_down_at if self.is_return else due_at)
-            yield from self._reminders(spell)
+            yield from self._reminders(spell, due_at)
             yield from self._acknowledgement(spell)
 
-    def _excuses(self) -> list[tuple[float, float, str]]:
-        truth = self.truth
-        acts = [*truth.acts_on(self.service, "silence"), *truth.acts_on(self.service, "resolve")]
-        return [(act.at, act.end, act.kind) for act in (*acts, *truth.acts(("restore",)))]
+    # --- When a page is owed ---
 
-    def _times_as_follower(self) -> list[tuple[float, float, str]]:
-        """Return the times in which a needed service that concerns this destination may count as failing."""
+    def _excuses(self) -> list[Excuse]:
         truth = self.truth
-        return [
-            (since, truth.after(until, truth.seconds_to_recover(needed)), "needs")
-            for needed in truth.needed_by(self.service)
-            for outage in truth.outages(needed)
-            if truth.may_concern(self.destination, needed, outage.end)
-            # A backup may bring an outage back until the next probe.
-            for since, until in [(each.at, each.end) for each in (outage, *truth.acts(("restore",), outage.end))]
-        ]
+        acts = [*truth.mutes(self.service), *truth.acts_on(self.service, "resolve"), *truth.acts(("restore",))]
+        excuses = [Excuse(act.at, act.end, act.kind) for act in acts]
+        # Resolving gives up a stuck run. With run ids, the job's other runs go on succeeding.
+        if self.outage.kind == "stuck" and self.service.has_run_ids:
+            excuses += [Excuse(act.at, inf, act.kind) for act in truth.acts_on(self.service, "resolve", self.outage.at)]
+        return excuses
 
-    def _spells(self, excuses: list[tuple[float, float, str]]) -> Iterator[Spell]:
-        since, cause, end = self.outage.at, "", min(self.outage.end, self.truth.world.seconds)
-        for start, until, kind in sorted(excuses):
-            if since < min(start, end):
-                yield Spell(since, min(start, end), cause)
-            if until >= since:
-                since, cause = until, kind
+    def _times_as_follower(self) -> list[Excuse]:
+        """Return the times in which this destination has the page for a needed service, or that page is on its way."""
+        truth, excuses = self.truth, []
+        for needed in truth.needed_by(self.service):
+            for outage in truth.outages(needed):
+                until = truth.after(outage.end, truth.seconds_to_recover(needed))
+                since = self._told_from(needed, outage, until)
+                if truth.allows(Allowance.FOLLOWER, since < until):
+                    excuses.append(Excuse(since, until, "needs"))
+                    # A backup may bring that outage back until the next probe.
+                    for restore in truth.acts(("restore",), outage.end):
+                        until = truth.after(restore.end, truth.seconds_to_recover(needed))
+                        excuses.append(Excuse(restore.at, until, "needs"))
+        return excuses
+
+    def _told_from(self, needed: Service, outage: Event, until: float) -> float:
+        """Return the earliest time at which fivenines may have told this destination of an outage, or infinity."""
+        truth = self.truth
+        was_away = any(each.at < until for each in truth.world.happenings(ABSENCES, self.destination.name))
+        if truth.believes(self.destination, needed, outage.at):
+            return outage.at
+        if was_away and truth.may_concern(self.destination, needed, until):
+            return outage.at
+        messages = truth.naming(self.destination, needed, outage.at, truth.delivered_by(self.destination, until))
+        return max(outage.at, min(map(truth.decided_from, messages), default=inf))
+
+    def _spells(self, excuses: list[Excuse]) -> Iterator[Spell]:
+        since, follows = self.outage.at, ""
+        end = min(self.outage.end, self.truth.world.seconds)
+        for excuse in sorted(excuses):
+            if since < min(excuse.since, end):
+                yield Spell(since, min(excuse.since, end), follows)
+            if excuse.until >= since:
+                since, follows = excuse.until, excuse.kind
         if since < end:
-            yield Spell(since, end, cause)
+            yield Spell(since, end, follows)
 
-    def _broken(self, rule: str, at: float, what: str, destination: Destination | None = None) -> Violation:
+    # --- What the destination has ---
+
+    def _demand(
+        self, has_come: object, rule: str, by: float, what: str, destination: Destination | None = None
+    ) -> list[Violation]:
         name = (destination or self.destination).name
-        return Violation(
-            at, rule, f"{self.service.name} is down since {self.outage.at:.1f} s, and {name} has had no {what}"
-        )
+        text = f"{self.service.name} is down since {self.outage.at:.1f} s, and {name} has had no {what}"
+        return self.truth.check(has_come, Violation(by, rule, text, self.service.name, name))
 
     def _naming(self, since: float, until: float) -> list[Message]:
         return self.truth.naming(self.destination, self.service, since, until)
@@ -102,131 +129,189 @@ class _Debt:
     def _is_acknowledged(self, since: float, until: float) -> bool:
         return bool(self.truth.acts_on(self.service, "acknowledge", since, until))
 
-    def _may_be_spared(self, destination: Destination) -> bool:
-        """Return whether this service may follow another from a separate incident, as when either is a job.
-
-        A pager has the page of the needed one, and no alert in which to name the follower.
-        """
-        needed = list(self.truth.needed_by(self.service))
-        return destination.is_pager and bool(needed) and any(each.is_job for each in (self.service, *needed))
+    def _may_be_left_out(self, destination: Destination, until: float) -> bool:
+        """Return whether a pager may have the page of a needed service only, because one of the two is a job."""
+        truth = self.truth
+        needed = truth.needed_by(self.service)
+        has_job = any(each.is_job for each in (self.service, *needed))
+        has_cause = any(truth.naming(destination, each, 0.0, until) for each in needed)
+        return truth.allows(Allowance.FOLLOWER_IN_OWN_INCIDENT, destination.is_pager and has_job and has_cause)
 
     def _wakes(self, message: Message) -> bool:
-        """Return whether a message is a page, or rides on one that came after the service was last seen healthy."""
+        """Return whether a message is a page, or adds to one that came after the service was last seen healthy."""
         seen_from = self.truth.began_at(self.service, self.outage, is_held=False)
         pages = [each for each in self.truth.messages[self.destination.name] if each.kind == "page"]
         is_late = any(act.incident == message.incident for act in self.truth.acts(("acknowledge",), until=seen_from))
         earliest = seen_from - (0 if is_late else min(self.service.every, STAYS_DOWN) + SLACK)
         return any(page.incident == message.incident and earliest <= page.at <= message.at for page in pages)
 
-    def _named(self, spell: Spell, due_at: float) -> Iterator[Violation]:
-        """A follower is at least mentioned, and a webhook that was away hears of an outage that is over.
+    # --- Pages ---
 
-        For a pager, the page of the needed service counts: it may have no alert in which to mention the follower.
-        """
-        by = self.truth.delivered_by(self.destination, due_at)
-        is_kept = self.destination.kind == "webhook" and due_at < spell.until and by < self.truth.world.seconds
-        is_follower = by < spell.until and self._times_as_follower()
-        is_owed = (is_follower and not self.destination.is_pager) or (is_kept and by >= spell.until)
-        if is_owed and not self._naming(self.began_at, by) and not self.truth.acts(("restore",), spell.since, by):
-            yield self._broken("paged", by, "word of it")
+    def _named(self, spell: Spell, due_at: float) -> list[Violation]:
+        """A chat hears of a follower, and a webhook that was away hears of an outage that is over."""
+        truth = self.truth
+        by = truth.delivered_by(self.destination, due_at)
+        is_follower = by < spell.until and not self.destination.is_pager and self._times_as_follower()
+        is_over = self.destination.kind == "webhook" and due_at < spell.until <= by < truth.world.seconds
+        if not (is_follower or is_over):
+            return []
+        if truth.allows(Allowance.RESTORE_FORGETS, truth.acts(("restore",), spell.since, by)):
+            return []
+        return self._demand(self._naming(self.began_at, by), "paged", by, "word of it")
 
-    def _paged(self, spell: Spell, due_at: float, rule: str = "paged") -> Iterator[Violation]:
-        by = self.truth.delivered_by(self.destination, due_at)
+    def _paged(self, spell: Spell, due_at: float, rule: str) -> list[Violation]:
+        truth = self.truth
+        by = truth.delivered_by(self.destination, due_at)
+        if by >= spell.until:
+            return []
         is_paged = any(
-            self._wakes(message) or self.is_return
-            for belief in self.truth.beliefs[self.destination.name]
+            self._wakes(message) or truth.allows(Allowance.RETURN_IS_AN_UPDATE, self.is_return)
+            for belief in truth.beliefs[self.destination.name]
             if belief.service == self.service.name and belief.until > by - 1
             for message in self._naming(max(belief.first.at, self.began_at), by)
         )
-        if by < spell.until and not is_paged:
-            yield self._broken(rule, by, "page for it")
+        return self._demand(is_paged, rule, by, "page for it")
 
-    def _paged_again(self, spell: Spell, due_at: float) -> Iterator[Violation]:
-        """The end of a silence pages unless somebody has acknowledged, and a restore pages if somebody had."""
+    def _paged_after_mute(self, spell: Spell, due_at: float) -> list[Violation]:
+        """The end of a silence or a window pages, also a second time, unless somebody has acknowledged."""
+        truth = self.truth
+        by = truth.delivered_by(self.destination, due_at)
+        if spell.follows not in MUTES or by >= spell.until or self.is_return:
+            return []
+        earlier = self._naming(self.outage.at, spell.since - 1)
+        is_first = not earlier and not self.service.needs
+        had_paged = any(each.kind == "page" and len(each.failing) == 1 for each in earlier)
+        was_muted = any(
+            self.service.name in act.services for act in truth.acts(MUTES, spell.since - 1, spell.since - 3)
+        ) and truth.is_surely_muted(self.service, spell.since - 3, spell.since - 2)
+        if not (was_muted and (is_first or had_paged)) or self._is_acknowledged(self.began_at, by):
+            return []
+        later = self._naming(spell.since - 1, by)
+        is_paged = any(each.kind == "page" or (is_first and self._wakes(each)) for each in later)
+        return self._demand(is_paged, f"paged_after_{spell.follows}", by, f"page after the {spell.follows}")
+
+    def _paged_after_restore(self, spell: Spell, due_at: float) -> list[Violation]:
+        """An acknowledgement in a backup may be about another outage, so a restore pages again."""
         truth, service = self.truth, self.service
         by = truth.delivered_by(self.destination, due_at)
-        if spell.cause == "silence":
-            is_owed = truth.is_surely_muted(service, spell.since - 3, spell.since - 2) and not self.is_return
-            had_paged = any(
-                each.kind == "page" and len(each.failing) == 1 for each in self._naming(self.outage.at, spell.since - 1)
-            )
-            is_owed = is_owed and had_paged and not self._is_acknowledged(self.began_at, by)
-        else:
-            backups = truth.acts(("backup",), until=spell.since)[-1:] if spell.cause == "restore" else []
-            is_owed = any(
-                backup.at < outage.end
-                and truth.is_surely_acknowledged(service, outage, backup.at - 1)
-                and not truth.acts_on(service, "resolve", outage.at, backup.at)
-                for backup in backups
-                for outage in truth.outages(service, backup.at)
-            )
-        # After a silence, a pager still has the alert that woke somebody. An acknowledged one must be opened anew.
-        may_be_quiet = self.destination.is_pager and spell.cause == "silence"
-        is_paged = any(each.kind == "page" or may_be_quiet for each in self._naming(spell.since - 1, by))
-        if is_owed and by < spell.until and not is_paged and not self._is_acknowledged(spell.since, by):
-            yield self._broken(f"paged_after_{spell.cause}", by, f"page after the {spell.cause}")
+        if spell.follows != "restore" or by >= spell.until or self._is_acknowledged(spell.since, by):
+            return []
+        was_acknowledged = any(
+            backup.at < outage.end
+            and truth.is_surely_acknowledged(service, outage, backup.at - 1)
+            and not truth.acts_on(service, "resolve", outage.at, backup.at)
+            for backup in truth.acts(("backup",), until=spell.since)[-1:]
+            for outage in truth.outages(service, backup.at)
+        )
+        if not was_acknowledged:
+            return []
+        is_paged = any(each.kind == "page" for each in self._naming(spell.since - 1, by))
+        return self._demand(is_paged, "paged_after_restore", by, "page after the restore")
 
-    def _stays_down(self, spell: Spell, due_at: float) -> Iterator[Violation]:
-        by = self.truth.delivered_by(self.destination, due_at)
-        since = self.truth.began_at(self.service, self.outage, is_held=False)
+    def _stays_down(self, spell: Spell, due_at: float) -> list[Violation]:
+        truth = self.truth
+        by = truth.delivered_by(self.destination, due_at)
+        since = truth.began_at(self.service, self.outage, is_held=False)
+        if not self.is_return or by >= spell.until or self._is_acknowledged(since, by):
+            return []
+        if truth.allows(Allowance.RESTORE_FORGETS, truth.acts(("restore",), since, by)):
+            return []
         is_paged = any(map(self._wakes, self._naming(since, by)))
-        is_excused = self._is_acknowledged(since, by) or self.truth.acts(("restore",), since, by)
-        if by < spell.until and not is_paged and not is_excused:
-            yield self._broken("stays_down", by, "page, although this return has lasted")
+        return self._demand(is_paged, "stays_down", by, "page, although this return has lasted")
+
+    # --- What follows a page ---
 
     def _fallback(self, spell: Spell, due_at: float) -> Iterator[Violation]:
-        truth = self.truth
-        if not self.destination.fallback or self._may_be_spared(truth.destinations[self.destination.fallback]):
+        """A page that its destination does not accept goes to the fallback: at once if it was rejected for good."""
+        truth, destination = self.truth, self.destination
+        if not destination.fallback:
             return
-        fallback = truth.destinations[self.destination.fallback]
-        overdue_at = truth.after(due_at, FALLBACK_SECONDS + 2 * self.destination.group_seconds)
-        by = truth.delivered_by(fallback, overdue_at)
-        absences = truth.world.happenings(ABSENCES, self.destination.name)
-        is_away = any(absence.at <= self.outage.at and by < absence.end for absence in absences)
-        is_told = self._naming(self.began_at, by) or truth.naming(fallback, self.service, self.began_at, by)
-        if is_away and by < spell.until and not is_told and not self._is_acknowledged(self.began_at, by):
-            yield self._broken("fallback", by, f"page in place of {self.destination.name}", fallback)
+        fallback = truth.destinations[destination.fallback]
+        for absence in truth.world.happenings(ABSENCES, destination.name):
+            wait = 0 if absence.kind == "404" and absence.at <= self.outage.at - 1 else FALLBACK_SECONDS
+            by = truth.delivered_by(fallback, truth.after(due_at, wait + 2 * destination.group_seconds))
+            is_away = absence.at <= spell.since and by < absence.end
+            if not is_away or by >= spell.until or self._is_acknowledged(self.began_at, by):
+                continue
+            if not self._may_be_left_out(fallback, by):
+                since = self._news_since(spell)
+                is_told = self._naming(since, by) or truth.naming(fallback, self.service, since, by)
+                yield from self._demand(is_told, "fallback", by, f"page in place of {destination.name}", fallback)
+
+    def _news_since(self, spell: Spell) -> float:
+        """Return the time before which no message can stand for this spell's page."""
+        is_own_mute = any(self.service.name in act.services for act in self.truth.acts(MUTES, spell.since, spell.since))
+        if (
+            is_own_mute
+            and not self.is_return
+            and self.truth.is_surely_muted(self.service, spell.since - 3, spell.since - 2)
+        ):
+            return spell.since - 1
+        return self.began_at
 
     def _escalation(self, spell: Spell, due_at: float) -> Iterator[Violation]:
+        """Each step counts from the page. Nothing but an acknowledgement, a mute or a recovery holds it back."""
         truth = self.truth
-        paged_at = truth.delivered_by(self.destination, due_at)
+        latest_page_at = truth.delivered_by(self.destination, due_at)
+        pages = [each for each in self._naming(spell.since, latest_page_at) if self._is_own_page(each)]
+        paged_at = pages[0].at if pages else latest_page_at
         for name, wait in truth.world.escalations(self.service).items():
             target = truth.destinations[name]
-            by = truth.delivered_by(target, truth.after(paged_at, wait))
-            is_excused = self._is_acknowledged(self.began_at, by) or self._may_be_spared(target)
-            if by < spell.until and not is_excused and not truth.naming(target, self.service, self.began_at, by):
-                yield self._broken("escalation", by, "page, although nobody has acknowledged", target)
+            by = truth.delivered_by(target, truth.timer(paged_at, wait))
+            if by >= spell.until or self._is_acknowledged(self.began_at, by):
+                continue
+            if not self._may_be_left_out(target, by):
+                is_told = truth.naming(target, self.service, self.began_at, by)
+                yield from self._demand(is_told, "escalation", by, "page, although nobody has acknowledged", target)
 
-    def _reminders(self, spell: Spell) -> Iterator[Violation]:
-        truth, calls = self.truth, ("page", "reminder")
-        due_at = truth.after(spell.since, truth.seconds_to_page(self.service, spell.since))
-        for last in [] if self.destination.is_pager else self._naming(spell.since, spell.until):
-            by = truth.delivered_by(self.destination, truth.after(max(last.at, due_at), self.service.remind))
-            is_repeated = any(each.kind in calls for each in self._naming(last.at + 0.001, by))
-            is_own_page = not last.is_vague and (len(last.failing) == 1 or not self.is_return)
-            is_owed = last.kind in calls and is_own_page and by < spell.until
-            if is_owed and not is_repeated and not self._is_acknowledged(self.began_at, by):
-                yield self._broken("reminder", by, "reminder")
+    def _is_own_page(self, message: Message) -> bool:
+        """Return whether a message is surely this service's page, and not another's that names it early."""
+        if message.kind != "page" or message.failing != {self.service.name}:
+            return False
+        # Until a return has stayed down, a page is a pager's first trigger, or a late one about the earlier outage.
+        return not self.is_return or (not self.destination.is_pager and message.at >= self.outage.at + STAYS_DOWN)
+
+    def _reminders(self, spell: Spell, due_at: float) -> Iterator[Violation]:
+        """A chat is reminded one interval after the page and after each reminder. Pagers do that themselves."""
+        if self.service.remind is None:
+            return
+        fallbacks = [each for each in self.truth.world.destinations if each.name == self.destination.fallback]
+        for destination in (self.destination, *self._escalation_targets(), *fallbacks):
+            if not destination.is_pager:
+                yield from self._reminders_at(destination, spell, due_at)
+
+    def _reminders_at(self, destination: Destination, spell: Spell, due_at: float) -> Iterator[Violation]:
+        truth, service, calls = self.truth, self.service, ("page", "reminder")
+        for last in truth.naming(destination, service, spell.since, spell.until):
+            is_alone = len(last.failing) == 1
+            is_own_call = is_alone or (destination is self.destination and not self.is_return)
+            if last.kind not in calls or last.is_vague or not is_own_call:
+                continue
+            counted_from = last.at if is_alone else max(last.at, due_at)
+            by = truth.delivered_by(destination, truth.timer(counted_from, service.remind))
+            if by < spell.until and not self._is_acknowledged(self.began_at, by):
+                later = truth.naming(destination, service, last.at + 0.001, by)
+                yield from self._demand(
+                    any(each.kind in calls for each in later), "reminder", by, "reminder", destination
+                )
+
+    def _escalation_targets(self) -> list[Destination]:
+        return [self.truth.destinations[name] for name in self.truth.world.escalations(self.service)]
 
     def _acknowledgement(self, spell: Spell) -> Iterator[Violation]:
         """Whoever was paged for an incident of one service hears that it is acknowledged. Alertmanager cannot."""
         truth = self.truth
         for act in truth.acts_on(self.service, "acknowledge", spell.since, spell.until)[:1]:
-            by = truth.delivered_by(self.destination, act.at)
-            is_owed = len(act.services | act.others) == 1 and truth.is_surely_acknowledged(
-                self.service, self.outage, act.at
-            )
-            messages = [each for each in truth.messages[self.destination.name] if self.began_at <= each.at <= by]
-            is_told = any(each.kind == "acknowledge" or "acknowledged by" in each.text.lower() for each in messages)
-            if is_owed and by < spell.until and not is_told and self.destination.kind != "alertmanager":
-                yield self._broken("acknowledgement", by, "word of the acknowledgement")
-
-
-def _missing_ticket(truth: Truth, service: Service, cut: Event, destination: Destination) -> Iterator[Violation]:
-    """A failure that too few locations see is a ticket. The others' next probes must show that the service works."""
-    seconds = MIN_TICKET_SECONDS + truth.seconds_to_page(service, cut.at) + service.every
-    by = ticket_delivered_by(truth, destination, truth.after(cut.at, seconds))
-    is_excused = truth.outages(service, by) or truth.acts(("silence", "restore", *CANARY_ABSENCES), cut.at, by)
-    is_told = any(service.name in each.failing for each in truth.messages[destination.name] if each.at <= by)
-    if destination.takes_tickets and by < min(cut.end, truth.world.seconds) and not is_excused and not is_told:
-        yield Violation(by, "ticket", f"one location cannot reach {service.name}, and {destination.name} has no ticket")
+            if not truth.is_surely_acknowledged(self.service, self.outage, act.at):
+                continue
+            for destination in (self.destination, *self._escalation_targets()):
+                by = truth.delivered_by(destination, act.at)
+                messages = [each for each in truth.messages[destination.name] if self.began_at <= each.at <= by]
+                named = {name for each in messages if each.incident == act.incident for name in each.failing}
+                was_paged = truth.naming(destination, self.service, self.outage.at, act.at - 1)
+                is_alone = named == act.services | act.others == {self.service.name}
+                if was_paged and is_alone and by < spell.until and destination.kind != "alertmanager":
+                    is_told = any(
+                        each.kind == "acknowledge" or "acknowledged by" in each.text.lower() for each in messages
+                    )
+                    yield from self._demand(is_told, "acknowledgement", by, "word of the acknowledgement", destination)

@@ -14,10 +14,10 @@ from fivenines.practice.simulated_store.loop import STARTS_AT
 from tests.worlds.engine import posts_go_to
 from tests.worlds.installation import Installation
 from tests.worlds.jobs import Job
-from tests.worlds.messages import read_messages
+from tests.worlds.people import People
 from tests.worlds.probing import healthy_machine
 from tests.worlds.processes import PausableLoop
-from tests.worlds.record import Act, Record, Request
+from tests.worlds.record import Act, Record, Refusal, Request
 from tests.worlds.services import Services
 from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, Event, World
 
@@ -39,6 +39,7 @@ def play(world: World) -> Record:
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
         stack.enter_context(runner).run(run.play(Path(folder)))
+    run.record.acts.sort(key=lambda act: act.at)
     return run.record
 
 
@@ -70,6 +71,7 @@ class _Run:
     async def play(self, folder: Path) -> None:
         self._installation = Installation(self.record, folder, self.now)
         self._engine = self._installation.engine
+        self._people = People(self.record, self._engine, self.now)
         await self._installation.start()
         work = [Job(each, self.record, self._engine, self.now).run() for each in self.world.services if each.is_job]
         work += [self._happen(event) for event in self.world.events if event.kind not in CONDITIONS]
@@ -78,7 +80,7 @@ class _Run:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
                 checked = [each.name for each in self.world.services if not each.is_job]
-                self.record.downtime = {name: self._engine.downtime(name, self.world.epoch) for name in checked}
+                self.record.downtime = {name: await self._engine.downtime(name, self.world.epoch) for name in checked}
                 for task in tasks:
                     task.cancel()
             await self._installation.shut_down()
@@ -94,14 +96,16 @@ class _Run:
         name, at = urlsplit(url).hostname.removesuffix(".example"), self.now()
         absence = next((event for event in self.world.happenings(ABSENCES, name) if event.at <= at < event.end), None)
         if absence and absence.kind != "stall":
-            return int(absence.kind), min(absence.end - at, 30.0) if absence.kind == "429" else 0.0
+            retry_after = min(absence.end - at, 30.0) if absence.kind == "429" else 0.0
+            self.record.refusals.append(Refusal(at, name, retry_after))
+            return int(absence.kind), retry_after
         self.record.requests.append(Request(at, name, body, self.clock(), is_answered=absence is None))
         self._delivering.set()
         await asyncio.sleep(TIMEOUT_SECONDS if absence else NETWORK_SECONDS)
         return None if absence else 200, 0.0
 
     async def _happen(self, event: Event) -> None:
-        await self._until(event.at)
+        await self._until(event.at - event.notice)
         if event.cue:
             await self.services.next_failure(event.cue)
             await asyncio.sleep(event.delay)
@@ -109,31 +113,9 @@ class _Run:
             self._set_back += event.seconds if event.kind == "clock" else -event.seconds
             self.record.acts.append(Act(self.now(), event.kind, self.now()))
         elif event.kind in OPERATIONS:
-            await self._operate(event)
+            await self._people.operate(event)
         else:
             if event.kind == "kill_in_delivery":
                 self._delivering.clear()
                 await self._delivering.wait()
             await self._installation.undergo(event)
-
-    async def _operate(self, event: Event) -> None:
-        """Act on a service, or on the incident of the latest message that named it as failing."""
-        await self._engine.is_reachable()
-        at, engine, subject = self.now(), self._engine, frozenset([event.subject])
-        if event.kind == "acknowledge_in_pager":
-            self.record.acts.append(Act(at, event.kind, at, services=subject))
-        elif event.kind == "silence":
-            if await engine.silence({"service": event.subject}, event.seconds):
-                self.record.acts.append(Act(at, "silence", at + event.seconds, services=subject))
-        elif incident := await self._open_incident(event.subject):
-            is_button = event.kind == "silence_button"
-            if await (engine.press_silence(incident, event.seconds) if is_button else engine.act(event.kind, incident)):
-                listed = frozenset(incident["services"]) | {part["service"] for part in incident["affected"]}
-                others = frozenset(part["service"] for part in incident["affected"] if part["state"] != "failing")
-                kind = "silence" if is_button else event.kind
-                self.record.acts.append(Act(at, kind, at + event.seconds, incident["id"], listed - others, others))
-
-    async def _open_incident(self, service: str) -> dict | None:
-        naming = [each for each in read_messages(self.record) if service in each.failing and not each.is_ticket]
-        incident = await self._engine.incident(naming[-1].incident) if naming else None
-        return incident if incident and incident["state"] == "open" else None

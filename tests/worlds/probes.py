@@ -5,13 +5,12 @@ from itertools import pairwise, product
 from math import inf
 
 from tests.worlds.record import Act
-from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, CANARY_STOPS, Truth, Violation
+from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, CANARY_STOPS, Span, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RETRY_AFTER_SECONDS, Service
 
 MAX_PER_SECOND = 4
 FIRST_PROBE_SECONDS = 2.5
 """A first probe waits its turn, and gives way to a planned one that is two seconds away."""
-Span = tuple[float, float]
 
 
 def wrong_probes(truth: Truth) -> Iterator[Violation]:
@@ -46,8 +45,24 @@ class _Probes:
             "outdated_probe": (self._outdated(), "a request that is no longer configured"),
         }
         for rule, (times, text) in rules.items():
-            if (at := next(times, None)) is not None:
-                yield Violation(at, rule, f"{self.location} sends {self.service.name} {text}")
+            at = next(times, None)
+            if at is not None or self._is_tested(rule):
+                violation = Violation(at, rule, f"{self.location} sends {self.service.name} {text}")
+                yield from self.truth.check(at is None, violation)
+
+    def _is_tested(self, rule: str) -> bool:
+        """Return whether anything happened to the check that could have made its canary break a rule."""
+        answers = {hit.answer for hit in self.hits}
+        match rule:
+            case "request_rate":
+                return bool(answers - {"ok"})
+            case "retries":
+                return bool(answers - {"ok"}) and self.service.retry_limit is not None
+            case "retry_after":
+                return "busy" in answers
+            case "outdated_probe":
+                return bool(self.truth.edits(self.service, "change") or self.truth.edits(self.service, "remove"))
+        return True
 
     def _acts(self, kinds: tuple[str, ...], since: float = -inf, until: float = inf) -> list[Act]:
         return [act for act in self.truth.acts(kinds, since, until) if act.location == self.location]

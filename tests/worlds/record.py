@@ -16,6 +16,22 @@ class Request(NamedTuple):
     is_answered: bool = True
 
 
+class Refusal(NamedTuple):
+    """A request that a destination answered with an error, and the seconds of its ``Retry-After``."""
+
+    at: float
+    destination: str
+    retry_after: float = 0.0
+
+
+class RunEnd(NamedTuple):
+    """The end of a job's run, at the time at which the engine took its ping."""
+
+    at: float
+    service: str
+    has_succeeded: bool
+
+
 class Hit(NamedTuple):
     """A request that a service received. Its ``answer`` is ``ok``, ``error``, ``busy`` or ``hang``.
 
@@ -36,6 +52,7 @@ class Act(NamedTuple):
 
     ``services`` were failing on the incident's screen, and ``others`` were listed there too. What happened to the
     canary of a ``location`` has a kind that begins with ``canary_``. A reload has ``edited`` a service.
+    A maintenance window may be ``is_excluded`` from uptime.
     """
 
     at: float
@@ -46,6 +63,7 @@ class Act(NamedTuple):
     others: frozenset[str] = frozenset()
     location: str = ""
     edited: str = ""
+    is_excluded: bool = False
 
 
 class Downtime(NamedTuple):
@@ -56,6 +74,8 @@ class Downtime(NamedTuple):
 
     seconds: float
     stretches: list[tuple[float, float, float]]
+    watched_seconds: float | None = None
+    uptime: float | None = None
 
 
 @dataclass
@@ -68,3 +88,5 @@ class Record:
     hits: list[Hit] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
     downtime: dict[str, Downtime] = field(default_factory=dict)
+    refusals: list[Refusal] = field(default_factory=list)
+    run_ends: list[RunEnd] = field(default_factory=list)

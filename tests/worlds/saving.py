@@ -6,6 +6,7 @@ from pathlib import Path
 import msgspec
 import yaml
 
+from tests.worlds.truth import Violation
 from tests.worlds.world import World
 
 FOLDER = Path(__file__).with_name("saved")
@@ -15,13 +16,19 @@ FOLDER = Path(__file__).with_name("saved")
 class SavedWorld:
     """A world, and in ``about`` why it is kept. ``trial`` names the way in which it is judged.
 
-    If fivenines is known to fail in it, ``breaks`` lists exactly the rules that it breaks today.
+    If fivenines is known to fail in it, ``breaks`` lists exactly what it breaks today: each rule, or the known
+    failure that explains it.
     """
 
     about: str
     world: World
     trial: str = "promises"
     breaks: tuple[str, ...] = ()
+
+
+def what_breaks(violations: list[Violation]) -> tuple[str, ...]:
+    """Return the value of ``breaks`` for a world with these violations."""
+    return tuple(sorted({each.known_failure or each.rule for each in violations}))
 
 
 def saved_names() -> list[str]:

@@ -1,64 +1,68 @@
-"""Play many seeds, in several processes."""
+"""Play the worlds of many seeds, and the saved ones."""
 
 import gc
 import multiprocessing
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from typing import NamedTuple
 
 from tests.worlds.generate import generate
 from tests.worlds.healthy_twins import changed_downtime, flapping_world
-from tests.worlds.oracle import Violation, judge
+from tests.worlds.oracle import judge
 from tests.worlds.play import play
 from tests.worlds.stories import Judge, shrink, tell
 from tests.worlds.teams import world_of_teams
+from tests.worlds.truth import Violation
 from tests.worlds.twins import differences, reloaded_world
 from tests.worlds.world import World
 
 
 class Trial(NamedTuple):
-    """How a seed becomes a world, how its record is judged, and the option that asks for both."""
+    """How a seed becomes a world, and how its record is judged. ``name`` stands for both in options and files."""
 
+    name: str
     generate: Callable[[int], World]
     judge: Judge
-    option: str = ""
 
 
-PROMISES, TWINS = Trial(generate, judge), Trial(reloaded_world, differences, " --twins")
-HEALTHY_TWINS = Trial(flapping_world, changed_downtime, " --healthy-twins")
-TEAMS = Trial(world_of_teams, judge, " --teams")
-TRIALS = {"promises": PROMISES, "twins": TWINS, "healthy-twins": HEALTHY_TWINS, "teams": TEAMS}
+PROMISES = Trial("promises", generate, judge)
+TEAMS = Trial("teams", world_of_teams, judge)
+TWINS = Trial("twins", reloaded_world, differences)
+HEALTHY_TWINS = Trial("healthy-twins", flapping_world, changed_downtime)
+TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS)}
 
 
-def search(
-    seeds: range, trial: Trial = PROMISES, *, jobs: int = 1, seconds: float = float("inf")
-) -> Iterator[tuple[int, list[Violation]]]:
-    """Yield each seed with the promises that it breaks. No seed starts after ``seconds``."""
-    try_seed = partial(_try_seed, trial=trial, deadline=time.time() + seconds)
+def search(seeds: Iterable[int], trial: Trial = PROMISES, *, jobs: int = 1) -> Iterator[tuple[int, list[Violation]]]:
+    """Yield each seed with the promises that it breaks, known failures included."""
+    try_seed = partial(_try_seed, trial=trial)
     if jobs == 1:
-        yield from filter(None, map(try_seed, seeds))
+        yield from map(try_seed, seeds)
         return
-    pool = ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _prepare_worker)
+    pool = ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), collect_garbage_rarely)
     try:
-        yield from filter(None, pool.map(try_seed, seeds))
+        yield from pool.map(try_seed, seeds)
     finally:
         pool.shutdown(cancel_futures=True)
 
 
-def _prepare_worker() -> None:
-    """Spare the garbage collector the modules, which stay to the end."""
+def collect_garbage_rarely() -> None:
+    """Spare the garbage collector the modules, which stay to the end. This is for processes that only play worlds."""
     gc.freeze()
     gc.set_threshold(20_000)
 
 
-def _try_seed(seed: int, trial: Trial, deadline: float) -> tuple[int, list[Violation]] | None:
-    return (seed, trial.judge(play(trial.generate(seed)))) if time.time() < deadline else None
+def _try_seed(seed: int, trial: Trial) -> tuple[int, list[Violation]]:
+    return seed, trial.judge(play(trial.generate(seed)))
+
+
+def command_for(seed: int, trial: Trial = PROMISES) -> str:
+    """Return the command that tells a seed's story."""
+    option = "" if trial is PROMISES else f" --{trial.name}"
+    return f"python -m tests.worlds{option} --seed {seed}"
 
 
 def story(seed: int, violation: Violation, trial: Trial = PROMISES) -> str:
     """Return the story of the smallest world found in which a seed's violation recurs."""
     record, violation = shrink(trial.generate(seed), violation, trial.judge)
-    command = f"python -m tests.worlds{trial.option} --seed {seed}"
-    return f"Seed {seed} breaks {violation.rule} ({command}):\n{tell(record, [violation])}"
+    return f"Seed {seed} breaks {violation.rule} ({command_for(seed, trial)}):\n{tell(record, [violation])}"

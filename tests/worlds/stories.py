@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from tests.worlds.hours import local_time
 from tests.worlds.messages import read_messages
-from tests.worlds.oracle import Violation
 from tests.worlds.play import play
 from tests.worlds.record import Hit, Record
+from tests.worlds.truth import Violation
 from tests.worlds.world import Service, World
 
 MAX_MESSAGES = 14
@@ -24,9 +24,13 @@ def shrink(world: World, violation: Violation, judge: Judge) -> tuple[Record, Vi
             if smaller == record.world or not _is_valid(smaller):
                 continue
             tried = play(smaller)
-            if same := [each for each in judge(tried) if each.rule == violation.rule]:
+            if same := [each for each in judge(tried) if _is_same(each, violation)]:
                 record, violation, has_shrunk = tried, same[0], True
     return record, violation
+
+
+def _is_same(one: Violation, other: Violation) -> bool:
+    return one.rule == other.rule and one.known_failure == other.known_failure
 
 
 def _simplifications(world: World, violation: Violation) -> Iterator:
@@ -64,6 +68,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     for each in world.destinations:
         details = [each.kind, f"for {each.team}" if each.team else "", each.fallback and f"fallback {each.fallback}"]
         details += [each.group_seconds and f"groups for {each.group_seconds} s", each.takes_tickets and "tickets too"]
+        details += [each.kind == "alertmanager" and f"group_interval {each.group_interval} s"]
         lines.append(f"  {each.name}: {', '.join(filter(None, details))}")
     for team in world.teams:
         details = [f"escalates to {to} after {seconds} s" for seconds, to in team.escalate]
@@ -75,7 +80,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     messages = [(each.at, f"    {each}") for each in read_messages(record) if each.at <= until]
     timeline = [(event.at, str(event)) for event in world.events] + (messages[-most:] if most else messages)
     timeline += [] if most else [(hit.at, f"        {_describe_hit(hit)}") for hit in _changes(record.hits)]
-    timeline += [(each.at, f"BROKEN {each.rule}: {each.text}") for each in violations]
+    timeline += [(each.at, _describe_violation(each)) for each in violations]
     return "\n".join([*lines, *(f"{at:7.1f} s  {text}" for at, text in sorted(timeline, key=lambda line: line[0]))])
 
 
@@ -89,6 +94,11 @@ def _changes(hits: list[Hit]) -> Iterator[Hit]:
             yield hit
 
 
+def _describe_violation(violation: Violation) -> str:
+    heading = f"EXPECTED ({violation.known_failure})" if violation.known_failure else "BROKEN"
+    return f"{heading} {violation.rule}: {violation.text}"
+
+
 def _describe_hit(hit: Hit) -> str:
     return f"{hit.service}{'/extra' * hit.is_extra_check}{hit.location and f' from {hit.location}'}: {hit.answer}"
 
@@ -96,7 +106,10 @@ def _describe_hit(hit: Hit) -> str:
 def _describe(service: Service) -> str:
     probing = f"at {service.address}, within {service.within} s, page_after {service.page_after or 'default'}"
     details = [f"team {service.team}", f"every {service.every} s", "a job" if service.is_job else probing]
-    details += [service.needs and f"needs {service.needs}", service.remind < 3600 and f"remind {service.remind} s"]
+    details += [
+        service.needs and f"needs {service.needs}",
+        f"remind {service.remind} s" if service.remind else "remind off",
+    ]
     details += [] if service.is_job else [service.writes and "writes", service.has_extra_check and "an extra check"]
     details += [] if service.is_job or service.retries is None else [f"retries {service.retries}"]
     details += [service.quorum and f"quorum {service.quorum}"]

@@ -11,6 +11,7 @@ MOMENTS = (
     ("Pacific/Auckland", "2026-11-23 09:00+13:00", OFFICE_HOURS),  # still Sunday in UTC
     ("Asia/Kathmandu", "2026-11-23 09:00+05:45", OFFICE_HOURS),
     ("Europe/Berlin", "2027-03-29 09:00+02:00", OFFICE_HOURS),  # the first working day of summer time
+    ("Asia/Tokyo", "2026-11-28 09:00+09:00", ("sat 09:00-18:00", "mon-fri 08:00-18:00")),  # a Saturday
     # 02:00 becomes 03:00.
     ("Europe/Berlin", "2027-03-28 03:00+02:00", ("sun 03:00-09:00", "sat-sun 02:30-09:00", "sun 00:00-02:30")),
     # 02:00 becomes 01:00.

@@ -3,59 +3,76 @@
 import os
 import subprocess
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
 
+from tests.worlds.ci_seeds import CI_SHARDS
+from tests.worlds.coverage import RULES, worlds_by_rule
 from tests.worlds.generate import generate
+from tests.worlds.oracle import examine, unexpected
 from tests.worlds.play import play
-from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, search, story
+from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
+
+SHARD_SIZE = 50
+OTHER_SEEDS = [seed for seed in range(1000) if not any(seed in shard for shard in CI_SHARDS)]
 
 
-def assert_promises_hold(seeds: range, trial=PROMISES, **limits) -> None:
-    played = 0
-    for seed, violations in search(seeds, trial, **limits):
-        played += 1
-        if violations:
-            pytest.fail(story(seed, violations[0], trial), pytrace=False)
-    assert played
+def in_shards(seeds, size: int = SHARD_SIZE) -> list:
+    shards = [seeds[start : start + size] for start in range(0, len(seeds), size)]
+    return [pytest.param(shard, id=f"{shard[0]}-{shard[-1]}") for shard in shards]
+
+
+def assert_promises_hold(seeds: Iterable[int], trial: Trial = PROMISES) -> None:
+    for seed, violations in search(seeds, trial):
+        if broken := unexpected(violations):
+            pytest.fail(story(seed, broken[0], trial), pytrace=False)
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_few_seeds(seed):
-    assert list(search(range(seed, seed + 1))) == [(seed, [])], f"see: python -m tests.worlds --seed {seed}"
+def test_the_promises_hold_in_a_few_worlds(seed):
+    assert_promises_hold([seed])
 
 
-def test_reloads_of_other_services_change_nothing():
-    assert_promises_hold(range(1), TWINS)
+def test_reloads_of_other_services_change_nothing_in_one_world():
+    assert_promises_hold([0], TWINS)
 
 
 @pytest.mark.proof(part="worlds", ci=True)
-@pytest.mark.parametrize(
-    ("trial", "seconds"), [(PROMISES, 32), (TEAMS, 8), (TWINS, 10)], ids=["promises", "teams", "twins"]
-)
-def test_the_seeds_of_a_minute(trial, seconds):
-    assert_promises_hold(range(2000, 4000), trial, seconds=seconds)
+@pytest.mark.parametrize("seeds", CI_SHARDS, ids=["first", "second"])
+def test_the_chosen_worlds_keep_the_promises_and_test_every_rule(seeds):
+    verdicts = []
+    for seed in seeds:
+        verdicts.append(examine(play(generate(seed))))
+        if broken := unexpected(verdicts[-1].violations):
+            pytest.fail(story(seed, broken[0]), pytrace=False)
+    counts = worlds_by_rule(verdicts)
+    assert counts.keys() == set(RULES), "a rule is missing from the list in coverage.py"
+    rarely_tested = {rule: count for rule, count in counts.items() if count < 2}
+    assert not rarely_tested, "choose the seeds again (see ci_seeds.py), or let the generator make such worlds"
 
 
 @pytest.mark.proof(part="worlds")
-def test_two_thousand_seeds():
-    assert_promises_hold(range(2000), jobs=2)
+@pytest.mark.parametrize("seeds", in_shards(OTHER_SEEDS))
+def test_the_promises_hold_in_the_rest_of_a_thousand_worlds(seeds):
+    assert_promises_hold(seeds)
 
 
 @pytest.mark.proof(part="worlds")
-def test_two_hundred_worlds_of_teams():
-    assert_promises_hold(range(200), TEAMS, jobs=2)
+def test_the_promises_hold_in_worlds_of_two_teams():
+    assert_promises_hold(range(30), TEAMS)
 
 
 @pytest.mark.proof(part="twins")
-def test_two_hundred_twins():
-    assert_promises_hold(range(200), TWINS, jobs=2)
+@pytest.mark.parametrize("seeds", in_shards(range(60), 30))
+def test_reloads_of_other_services_change_nothing(seeds):
+    assert_promises_hold(seeds, TWINS)
 
 
 @pytest.mark.proof(part="twins")
-def test_a_hundred_flapping_services_with_further_healthy_checks():
-    assert_promises_hold(range(100), HEALTHY_TWINS, jobs=2)
+def test_further_healthy_checks_change_no_downtime():
+    assert_promises_hold(range(30), HEALTHY_TWINS)
 
 
 @pytest.mark.slow

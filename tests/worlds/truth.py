@@ -1,17 +1,20 @@
 """What was true in a world, what each destination believed, and how long the promises allow things to take."""
 
+from collections import Counter
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import pairwise, product
 from math import inf
 from typing import NamedTuple
 
+from tests.worlds.allowances import Allowance
 from tests.worlds.failures import Failures
-from tests.worlds.messages import Message, read_messages
+from tests.worlds.messages import NOBODY, Message, read_messages
 from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
     ABSENCES,
     CLOCK_STEPS,
     JOB_GRACE_SECONDS,
+    MUTES,
     OUTAGES,
     RETRY_AFTER_SECONDS,
     STOPPED_SHARE,
@@ -20,12 +23,26 @@ from tests.worlds.world import (
     Service,
 )
 
-SLACK = 4.0
-"""The time that a result may take to become a message. The promises leave it out."""
-RECOVERY, STAYS_DOWN, HOLD, RETURN = 10.0, 120.0, 600.0, 1800.0
-MAX_BACKOFF, RESPONSE_TIMEOUT = 60.0, 30.0
-LAPSE = 15.0
-"""A location's vote lapses after this much silence."""
+SLACK = Allowance.PROCESSING.seconds
+LAPSE = Allowance.SILENT_LOCATION.seconds
+
+# The manual's figures, in seconds.
+RECOVERY = 10.0
+"""The time between the two good results that end an outage."""
+RETURN = 1800.0
+"""A failure this soon after an all-clear is a return."""
+STAYS_DOWN = 120.0
+"""A return pages after this time."""
+HOLD = 600.0
+"""A return ends after this time without a failure."""
+RESPONSE_TIMEOUT = 30.0
+"""The time for which fivenines waits for a destination's response."""
+JOB_EXCUSED_AFTER = 15.0
+"""A job's run is excused if the engine was off for longer."""
+MAX_FOLLOWER_WAIT = 180.0
+"""In a window, a page waits at most this long for a result of the service that it needs."""
+
+Span = tuple[float, float]
 ENGINE_ABSENCES = ("kill", "restart", "restore", "pause")
 CANARY_STOPS = ("canary_kill", "canary_restart")
 CANARY_PAUSES = ("canary_pause", "canary_throttle")
@@ -33,11 +50,18 @@ CANARY_ABSENCES = (*CANARY_STOPS, "canary_pause")
 
 
 class Violation(NamedTuple):
-    """A broken promise. ``rule`` names it, and ``text`` says how."""
+    """A broken promise. ``rule`` names it, and ``text`` says how.
+
+    ``service`` and ``destination`` are those that it is about. ``known_failure`` names the fault of fivenines that
+    explains it, if ``known_failures.py`` has one.
+    """
 
     at: float
     rule: str
     text: str
+    service: str = ""
+    destination: str = ""
+    known_failure: str = ""
 
 
 @dataclass
@@ -56,10 +80,15 @@ class Belief:
 
 
 class Truth:
-    """Answers the oracle's questions about a record."""
+    """Answers the oracle's questions about a record.
+
+    ``tested`` counts how often each rule applied without an excuse, and ``allowed`` how often each excuse did.
+    """
 
     def __init__(self, record: Record) -> None:
         self.record, self.world = record, record.world
+        self.tested: Counter[str] = Counter()
+        self.allowed: Counter[Allowance] = Counter()
         self.services = {service.name: service for service in self.world.services}
         self.destinations = {destination.name: destination for destination in self.world.destinations}
         messages = read_messages(record)
@@ -69,6 +98,19 @@ class Truth:
         for hit in record.hits:
             self._hits[hit.service] += [] if hit.is_extra_check else [hit]
         self._outages = {name: self._find_outages(service) for name, service in self.services.items()}
+
+    # --- Verdicts ---
+
+    def check(self, is_kept: object, violation: Violation) -> list[Violation]:
+        """Count that a rule was tested, and return its violation unless it ``is_kept``."""
+        self.tested[violation.rule] += 1
+        return [] if is_kept else [violation]
+
+    def allows(self, allowance: Allowance, applies: object = True) -> bool:
+        """Return whether an allowance applies, and count it if so."""
+        if applies:
+            self.allowed[allowance] += 1
+        return bool(applies)
 
     # --- Services ---
 
@@ -105,7 +147,8 @@ class Truth:
     def lateness(self, location: str | None = None) -> float:
         """Return how long after its planned start a probe may be sent. Its result bears the planned time."""
         pauses = self.acts(CANARY_PAUSES)
-        return 2.1 if any(location in (None, act.location) for act in pauses) else 0.1
+        is_paused = any(location in (None, act.location) for act in pauses)
+        return Allowance.PROBE_AFTER_PAUSE.seconds if is_paused else 0.1
 
     def is_lost(self, hit: Hit) -> bool:
         """Return whether a request's canary may have ended before it had the result."""
@@ -120,15 +163,32 @@ class Truth:
         """Return the services that one needs, also through others."""
         return [self.services[service.needs], *self.needed_by(self.services[service.needs])] if service.needs else []
 
-    def seconds_to_page(self, service: Service, at: float) -> float:
-        """Return the longest time from a failure that is there at ``at`` to its page."""
+    def page_due(self, service: Service, since: float, more_seconds: float = 0.0) -> float:
+        """Return the time by which a failure that is there at ``since`` has paged, and has lasted ``more_seconds``."""
         if service.is_job:
-            is_reported = any(each.kind != "hang" and each.at == at for each in self.outages(service))
-            is_excused = is_reported is False and self.acts(ENGINE_ABSENCES)
-            missing = service.every * (3 if is_excused else 1) + JOB_GRACE_SECONDS
-            return service.run_seconds + (0.0 if is_reported else missing)
+            return self._job_page_due(service, since, more_seconds)
         probing = service.every * (1 if service.retries != 0 else 2) + 2 * service.within
-        return self._longest_wait(service, at) + probing + self._retry_after(service)
+        seconds = self._longest_wait(service, since) + probing + self._retry_after(service)
+        return self._after_time_away(since, seconds + more_seconds)
+
+    def _job_page_due(self, job: Service, since: float, more_seconds: float) -> float:
+        """A job that reports its failure pages at once, and a silent one when the grace of its next run is over."""
+        outage = next((each for each in self.outages(job) if each.at == since), None)
+        if outage and outage.kind != "hang":
+            return self.after(since, job.run_seconds + more_seconds)
+        counted_from = since + job.run_seconds
+        if outage:
+            counted_from = max((at for at in self._run_ends(job) if at < outage.end), default=counted_from)
+        deadline = counted_from + job.every + JOB_GRACE_SECONDS
+        absences = self.acts(ENGINE_ABSENCES, counted_from, deadline + SLACK)
+        # After a kill, the engine counts as off since its last write.
+        was_off = sum(act.end - act.at + SLACK for act in absences) > JOB_EXCUSED_AFTER
+        if self.allows(Allowance.EXCUSED_RUN, was_off or any(act.kind == "restore" for act in absences)):
+            return self.after(since, job.run_seconds + 3 * job.every + JOB_GRACE_SECONDS + more_seconds)
+        return self._postponed(max(since, deadline) + more_seconds, self._disturbances(None))
+
+    def _run_ends(self, job: Service) -> list[float]:
+        return [each.at for each in self.record.run_ends if each.service == job.name]
 
     def _longest_wait(self, service: Service, at: float) -> float:
         had_short_outage = any(each.at + HOLD < at + service.every + 60 for each in self.outages(service, at))
@@ -211,7 +271,7 @@ class Truth:
         """Return whether a service may have met one of the rules for a page, in the trouble that this one is about."""
         at, outages = page.at, self.outages(service, page.at)
         if service.is_job:
-            return bool(outages or self.acts(("clock_ahead",), until=at))
+            return self._job_may_have_failed(service, at)
         cuts = self.world.happenings(("cut",), service.name)
         if cuts and any(self._may_be_quorum(service, cuts, t) for t in range(int(at) + 1)):
             return True
@@ -227,6 +287,37 @@ class Truth:
         is_chronic = "intermittent" in page.text and failures.may_be_chronic(self.world.locations)
         is_met = is_chronic or failures.have_added_up(waits[0], since) or any(map(failures.may_be_partial, waits))
         return len(outages) + bool(cuts) > 1 and is_met
+
+    def _job_may_have_failed(self, job: Service, until: float) -> bool:
+        """Return whether a run has failed or got stuck by then, or a run that had no excuse was missed."""
+        outages = self.outages(job, until)
+        if any(outage.kind != "hang" for outage in outages):
+            return True
+        if self.allows(Allowance.RESTORE_FORGETS, outages and self.acts(("restore",), until=until)):
+            return True
+        ends = [0.0, *(at for at in self._run_ends(job) if at < until), until]
+        for previous, following in pairwise(ends):
+            due_at = previous + job.every
+            absences = self.acts(("kill", "restart"), due_at, due_at + JOB_GRACE_SECONDS - 1)
+            if any(act.end - act.at > JOB_EXCUSED_AFTER + SLACK for act in absences):
+                due_at += job.every
+            if outages and following > due_at + JOB_GRACE_SECONDS - Allowance.ROUNDING.seconds:
+                return True
+        return False
+
+    def may_be_intermittent(self, service: Service, until: float = inf) -> bool:
+        """Return whether a service's failures may have met the rule for partial or for chronic ones."""
+        troubles = sorted(self.outages(service, until) + self.world.happenings(("cut",), service.name))
+        if len(troubles) < 2:
+            return False
+        failures = self._failures(service, until)
+        waits = (service.page_after,) if service.page_after else (3, 30)
+        # One outage fills three spans too, but is no partial failure unless another is that close.
+        shortest_gap = min(later.at - earlier.end for earlier, later in pairwise(troubles))
+        is_partial = any(
+            shortest_gap < 3 * max(wait, service.every) and failures.may_be_partial(wait) for wait in waits
+        )
+        return is_partial or failures.may_be_chronic(self.world.locations)
 
     def _failures(self, service: Service, until: float) -> Failures:
         """Return the failures in a service's outages, and the good responses that fivenines surely knows of."""
@@ -264,14 +355,16 @@ class Truth:
         """Return the time by which an outage is known to be over. A return ``is_held`` open for ten healthy minutes."""
         is_return = is_held and self.may_be_return(service, outage)
         hold = max(HOLD, 0 if service.is_job else 3 * service.every) if is_return else 0.0
-        return self.after(outage.end, self.seconds_to_recover(service) + hold)
+        recovered_at = self.after(outage.end, self.seconds_to_recover(service))
+        return self.timer(recovered_at, hold) if hold else recovered_at
 
     def may_be_return(self, service: Service, outage: Event) -> bool:
-        """Return whether the flapping rule may apply to an outage."""
-        return any(
-            outage.at < self.recovered_by(service, each, is_held=False) + HOLD + RETURN
-            for each in self.outages(service, outage.at)
-        )
+        """Return whether the flapping rule may apply to an outage. It does not after a single blip."""
+        earlier = self.outages(service, outage.at)
+        is_first_page = len(earlier) == 1 and earlier[0].seconds + self.lateness() < (service.page_after or 3)
+        if is_first_page and not service.is_job and not self.world.happenings(("cut",), service.name):
+            return False
+        return any(outage.at < self.recovered_by(service, each, is_held=True) + RETURN for each in earlier)
 
     def began_at(self, service: Service, outage: Event, *, is_held: bool) -> float:
         """Return the start of the earliest outage that fivenines may take this one to continue."""
@@ -294,14 +387,44 @@ class Truth:
         """Return the reloads that did this to a service."""
         return [act for act in self.acts((kind,), since, until) if act.edited == service.name]
 
+    def mutes(self, service: Service, since: float = -inf, until: float = inf) -> list[Act]:
+        """Return the silences and windows that may cover a service in a span, also through one that it needs."""
+        own = [act for kind in MUTES for act in self.acts_on(service, kind, since, until)]
+        return own + [act for act in self._times_in_needed_windows(service) if act.end >= since and act.at <= until]
+
+    def _times_in_needed_windows(self, service: Service) -> list[Act]:
+        """Return the parts of the windows on needed services in which these fail, or a page waits to know that."""
+        parts = []
+        for needed in self.needed_by(service):
+            wait = min(needed.every + needed.within + SLACK, MAX_FOLLOWER_WAIT)
+            spans = [(each.at, self.after(each.at, service.every + wait)) for each in self.outages(service)]
+            failures = (*self.outages(needed), *self.world.happenings(("cut",), needed.name))
+            spans += [(each.at, self.after(each.end, self.seconds_to_recover(needed))) for each in failures]
+            for window, (start, end) in product(self.acts_on(needed, "maintenance"), spans):
+                if self.allows(Allowance.FOLLOWER_IN_WINDOW, window.at < end and start < window.end):
+                    parts.append(window._replace(at=max(start, window.at), end=min(end, window.end), services=NOBODY))
+        return parts
+
     def is_surely_muted(self, service: Service, since: float, until: float) -> bool:
-        """Return whether one silence covers a service throughout. A restore or the clock may end it early."""
+        """Return whether one silence or window covers a service throughout. A restore or the clock may end it early."""
         return any(
-            service.name in act.services
+            (service.name in act.services or self._covers_follower(act, service, until))
             and act.at < since
             and until < act.end - 1
             and not self.acts(("restore", "clock_ahead"), act.at, until)
-            for act in self.acts(("silence",))
+            for act in self.acts(MUTES)
+        )
+
+    def _covers_follower(self, window: Act, service: Service, until: float) -> bool:
+        """Return whether a service that this one needs has failed in a window, before this one and until then."""
+        outages = self.outages(service, until)
+        if window.kind != "maintenance" or len(outages) != 1 or self.acts(CANARY_ABSENCES, until=until):
+            return False
+        return any(
+            window.at < cause.at <= outages[0].at and until < cause.end
+            for needed in self.needed_by(service)
+            if needed.name in window.services and not needed.is_job and needed.every <= 60
+            for cause in self.outages(needed)
         )
 
     def is_surely_acknowledged(self, service: Service, outage: Event, by: float) -> bool:
@@ -345,6 +468,13 @@ class Truth:
             if service.name in each.failing and since <= each.at <= until and not each.is_ticket
         ]
 
+    def may_be_sent_again(self, message: Message) -> bool:
+        """Return whether fivenines may not know that a message has arrived."""
+        if self.allows(Allowance.RESTORE_FORGETS, self.acts(("restore",), message.at)):
+            return True
+        is_in_crash = self.acts(("kill",), message.at, message.at + 0.1)
+        return self.allows(Allowance.UNSURE_DELIVERY, is_in_crash or not message.is_answered)
+
     def believes(self, destination: Destination, service: Service, at: float) -> bool:
         """Return whether a destination takes a service for failing at a time."""
         return any(
@@ -356,10 +486,38 @@ class Truth:
     def after(self, at: float, seconds: float, destination: Destination | None = None) -> float:
         """Return the end of the first undisturbed span of this length, and the slack, that begins at ``at`` or later."""
         spans = self._disturbances(destination) + ([] if destination else self._blind_spans())
+        return self._stretched(self._start_of_calm(at, seconds, spans), seconds + SLACK)
+
+    def _start_of_calm(self, at: float, seconds: float, spans: list[Span]) -> float:
         for since, until in sorted(spans):
-            if since <= self._stretched(at, seconds + SLACK):
+            is_in_the_way = at < until and since <= self._stretched(at, seconds + SLACK)
+            if self.allows(Allowance.EVIDENCE_STARTS_AGAIN, is_in_the_way):
+                at = until
+        return at
+
+    def _after_time_away(self, at: float, seconds: float) -> float:
+        """Like ``after``, but an absence of the engine alone adds only its own time, because the canaries go on."""
+        lost = [(act.at, act.end + SLACK) for act in self.acts(("restore", *CLOCK_STEPS))]
+        if any(since <= self.after(at, seconds) and at < until for since, until in lost + self._blind_spans()):
+            return self.after(at, seconds)
+        due_at = self._stretched(at, seconds + SLACK)
+        for act in self.acts(ENGINE_ABSENCES, at - SLACK):
+            if act.at <= due_at:
+                due_at = max(due_at + act.end - act.at, act.end + min(seconds, LAPSE) + 2 * SLACK)
+        return min(due_at, self.after(at, seconds))
+
+    def timer(self, at: float, seconds: float) -> float:
+        """Return the time by which a wait has run out. It goes on through a restart, unless it ends in one."""
+        if self.allows(Allowance.TIMER_STARTS_AGAIN, self.acts(("restore", *CLOCK_STEPS), at - SLACK, at + seconds)):
+            return self.after(at, seconds)
+        return self._postponed(at + seconds, self._disturbances(None) + self._blind_spans())
+
+    def _postponed(self, at: float, spans: list[Span]) -> float:
+        """Return the time by which something has happened that is due at ``at``, but cannot happen in these spans."""
+        for since, until in sorted(spans):
+            if since <= at + SLACK:
                 at = max(at, until)
-        return self._stretched(at, seconds + SLACK)
+        return self._stretched(at, SLACK)
 
     def _stretched(self, at: float, seconds: float, stops: tuple[str, ...] = ("reload",)) -> float:
         """Return the time by which fivenines has run for this long. Reloads and throttling only add their own time."""
@@ -371,7 +529,7 @@ class Truth:
                 end += (min(act.end, end) - max(act.at, at)) * STOPPED_SHARE / (1 - STOPPED_SHARE)
         return end
 
-    def _blind_spans(self) -> list[tuple[float, float]]:
+    def _blind_spans(self) -> list[Span]:
         """Return the spans in which no canary probed, or the vote of one that left or came back was out of date."""
         spans, absences = [], self.acts(CANARY_ABSENCES)
         for act in absences:
@@ -397,11 +555,12 @@ class Truth:
                 at = min(at, since)
         return at - usual
 
-    def _disturbances(self, destination: Destination | None) -> list[tuple[float, float]]:
+    def _disturbances(self, destination: Destination | None) -> list[Span]:
         """Return the spans in which the engine, or the destination until its next retry, was away."""
         spans = [(act.at, act.end + SLACK) for act in self.acts((*ENGINE_ABSENCES, *CLOCK_STEPS))]
         absences = self.world.happenings(ABSENCES, destination.name) if destination else []
-        backoff = min(MAX_BACKOFF, sum(each.seconds + RESPONSE_TIMEOUT * (each.kind == "stall") for each in absences))
+        seconds_away = sum(each.seconds + RESPONSE_TIMEOUT * (each.kind == "stall") for each in absences)
+        backoff = min(Allowance.RETRY_BACKOFF.seconds, seconds_away)
         return spans + [(each.at, each.end + backoff + RESPONSE_TIMEOUT * (each.kind == "stall")) for each in absences]
 
 

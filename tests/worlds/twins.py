@@ -16,7 +16,7 @@ from tests.worlds.truth import Violation
 from tests.worlds.world import OUTAGES, World
 
 BYSTANDERS = ("juniper", "sycamore")
-KEPT = (*OUTAGES, "cut", "stuck", "silence")
+KEPT = (*OUTAGES, "cut", "stuck", "silence", "maintenance")
 """Other events race with the messages, so that a pause of a moment may rightly change what follows."""
 TOLERANCE_SECONDS = 2.0
 """The engine is away for a moment, and then sends what is due within a second."""

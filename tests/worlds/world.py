@@ -19,7 +19,8 @@ EPOCH = 1_795_424_400.0
 class Service:
     """A service with a check and perhaps an extra one, or a job that runs ``every`` so many seconds.
 
-    None is the default of ``page_after``, ``retries`` and ``quorum``. A job with ``run_seconds`` reports its starts.
+    None is the default of ``page_after``, ``retries`` and ``quorum``, and turns ``remind`` off.
+    A job with ``run_seconds`` reports its starts.
     ``healthy_every`` is the interval of a further check, which never fails and whose requests are not recorded.
     """
 
@@ -29,7 +30,7 @@ class Service:
     every: int = 5
     within: int = 2
     page_after: int | None = 3
-    remind: int = 3600
+    remind: int | None = 3600
     needs: str | None = None
     is_job: bool = False
     writes: bool = False
@@ -53,7 +54,10 @@ class Service:
 
 @dataclass(frozen=True)
 class Destination:
-    """An address that hears of the services of its ``team``: ``all``, or None if only fallback or escalation leads here."""
+    """An address that hears of the services of its ``team``: ``all``, or None if only fallback or escalation leads here.
+
+    ``group_seconds`` is a setting of fivenines for a chat. ``group_interval`` is Alertmanager's own.
+    """
 
     name: str
     kind: str = "webhook"
@@ -61,6 +65,7 @@ class Destination:
     takes_tickets: bool = True
     fallback: str | None = None
     group_seconds: int = 0
+    group_interval: int = 30
 
     @property
     def is_pager(self) -> bool:
@@ -87,6 +92,9 @@ class Event:
 
     A process is a location's canary, ``centre``, or without a name the engine. With a ``cue``, the event waits from
     ``at`` until that service fails a request, and then for ``delay``. Only a cut has a ``location``.
+
+    A maintenance window is added ``notice`` seconds before it starts. If it has a ``repeat``, its first occurrence was
+    ``days_ago``, at the same local time. A window or a silence that ``covers_team`` names the subject's whole team.
     """
 
     at: float
@@ -98,6 +106,11 @@ class Event:
     period: float = 0.0
     spares_extra_check: bool = False
     location: str = "az1"
+    notice: float = 0.0
+    repeat: str = ""
+    days_ago: int = 0
+    is_excluded: bool = False
+    covers_team: bool = False
 
     @property
     def end(self) -> float:
@@ -109,6 +122,10 @@ class Event:
             self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location
         )
         text += ", but not its extra check" if self.spares_extra_check else ""
+        text += ", with the rest of its team" if self.covers_team else ""
+        text += f", added {self.notice:g} s before" if self.notice else ""
+        text += f", if a {self.repeat} series that began {self.days_ago} days ago has one today" if self.repeat else ""
+        text += ", excluded from uptime" if self.is_excluded else ""
         return f"{self.delay:g} s after {self.cue} next fails a request, {text}" if self.cue else text
 
 
@@ -121,12 +138,17 @@ STORY = {
     "cut": "{3} cannot reach {0} for {1}",
     "503": "{} answers 503 for {}",
     "429": "{} answers 429 with Retry-After for {}",
+    "404": "{} rejects everything with 404 for {}",
     "stall": "{} takes messages and does not answer for {}",
     "acknowledge": "somebody acknowledges the page about {}",
+    "acknowledge_own": "somebody acknowledges {}, and no other service of its incident",
     "acknowledge_in_pager": "somebody acknowledges the alerts about {} in PagerDuty only",
     "resolve": "somebody resolves the incident of {}",
     "silence": "somebody silences {} for {}",
     "silence_button": "somebody presses Silence on the incident of {}, for {}",
+    "silence_tickets": "somebody silences only the tickets about {} for {}",
+    "maintenance": "{} has a maintenance window of {}",
+    "end_mute": "somebody ends the silence or the window of {}",
     "add": "a reload adds {}",
     "remove": "a reload removes {}",
     "change": "a reload changes {}",
@@ -140,11 +162,18 @@ STORY = {
     "clock": "the clock is set back by {1}",
     "clock_ahead": "the clock is set forward by {1}",
 }
-OUTAGES, ABSENCES = ("error", "hang", "last_gasp", "busy"), ("503", "429", "stall")
+OUTAGES = ("error", "hang", "last_gasp", "busy")
+ABSENCES = ("503", "429", "404", "stall")
+"""The ways in which a destination takes no messages."""
 CONDITIONS = (*OUTAGES, *ABSENCES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
-OPERATIONS = ("acknowledge", "acknowledge_in_pager", "resolve", "silence", "silence_button")
-RELOADS, PAUSES, CLOCK_STEPS = ("add", "remove", "change"), ("pause", "throttle"), ("clock", "clock_ahead")
+MUTES = ("silence", "maintenance")
+INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
+OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute", "acknowledge_in_pager")
+"""What people do."""
+RELOADS = ("add", "remove", "change")
+PAUSES = ("pause", "throttle")
+CLOCK_STEPS = ("clock", "clock_ahead")
 
 
 @dataclass(frozen=True)
@@ -246,7 +275,8 @@ def _team_settings(team: Team) -> dict:
 
 
 def _service_settings(service: Service, revision: int) -> dict:
-    settings = {"remind": f"{service.remind}s"} | ({"needs": service.needs} if service.needs else {})
+    settings = {"remind": f"{service.remind}s" if service.remind else "off"}
+    settings |= {"needs": service.needs} if service.needs else {}
     if service.is_job:
         timing = {"every": f"{service.every}s", "grace": f"{JOB_GRACE_SECONDS}s"}
         settings |= {"objective": 0.9999 - revision / 1e6}

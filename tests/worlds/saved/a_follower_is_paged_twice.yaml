@@ -7,7 +7,7 @@ world:
   - {name: birch, page_after: null, remind: 120}
   - {name: cypress, needs: birch}
   destinations:
-  - {name: red-alertmanager, kind: alertmanager, takes_tickets: false}
+  - {name: red-pagerduty, kind: pagerduty, takes_tickets: false}
   events:
   - {at: 21.8, kind: hang, subject: beech, seconds: 153.7}
   - {at: 27.0, kind: error, subject: birch, seconds: 57.5}

@@ -5,7 +5,7 @@ world:
   destinations:
   - {name: chat}
   events:
-  - {at: 20, kind: cut, subject: oak, seconds: 80}
-  - {at: 60, kind: kill, subject: az2, seconds: 100}
-  seconds: 120
+  - {at: 20.0, kind: cut, subject: oak, seconds: 80.0}
+  - {at: 60.0, kind: kill, subject: az2, seconds: 100.0}
+  seconds: 120.0
   locations: 2

@@ -1,0 +1,54 @@
+"""Everything that the oracle lets pass although the bare promises do not, each with its reason.
+
+An allowance that a user would mind does not belong here. It is a fault of fivenines (``known_failures.py``), or the
+manual states it.
+"""
+
+from enum import Enum
+
+
+class Allowance(Enum):
+    """A reason, and for a fixed margin its ``seconds``. A rule uses any other through ``Truth.allows``."""
+
+    def __init__(self, reason: str, seconds: float = 0.0) -> None:
+        self.reason = reason
+        self.seconds = seconds
+
+    # --- Margins ---
+    PROCESSING = "A result must reach the engine, which looks for due messages once a second.", 4.0
+    ROUNDING = "Successes are reported by the second, and downtime is kept in whole seconds.", 1.0
+    PROBE_AFTER_PAUSE = "A canary that was paused sends a probe late, and reports it with its planned time.", 2.1
+    SILENT_LOCATION = "A location's vote lapses after this silence, and counts again after as long.", 15.0
+    RETRY_BACKOFF = (
+        "The wait between attempts at a destination doubles up to this, so a retry follows its return.",
+        60.0,
+    )
+    MERGED_RECOVERIES = "Services that recover this close together share one message in a chat.", 10.0
+    LAST_REPORT = "Watched time ends with the canary's last report, which is up to two seconds old and rounded.", 2.5
+
+    # --- Pages ---
+    EVIDENCE_STARTS_AGAIN = "Nobody probed, or the clock stepped, so an outage or a recovery must be seen anew."
+    TIMER_STARTS_AGAIN = "Only the time of day outlives a process, so a clock step or a restore can restart a wait."
+    EXCUSED_RUN = "A job's ping may have been lost while the engine was off for long. It gets two more periods."
+    FOLLOWER = "A destination that has the page for a needed service is not woken again for those that need it."
+    FOLLOWER_IN_OWN_INCIDENT = "A job shares no incident, so a pager that has its cause has no alert to name it in."
+    FOLLOWER_IN_WINDOW = "A window covers those that need its service, while it fails or its next result may say so."
+    RETURN_IS_AN_UPDATE = "The flapping rule announces a return by an update, and pages only if it stays down."
+    RESTORE_FORGETS = "A restore loses what happened since its backup: results, acknowledgements and sent messages."
+    RESOLVED_BY_HAND = "After an operator has resolved an outage, it pages as a new one."
+    UNSURE_DELIVERY = "A message whose response was lost, or that was under way in a crash, is sent again."
+    EXPIRED_ALERT = "Alertmanager drops an alert that it was not sent for four minutes, and then gets it anew."
+
+    # --- All-clears ---
+    NAMED_EARLY = "A page also names failures that are still too short. They get no all-clear of their own."
+    RENEWED_ALERT = "A pager's alert is resolved and triggered again to wake somebody for a further failure."
+    NEVER_IN_THE_ALERT = "A pager's alert ends with the outages that paged, not with one that was muted throughout."
+    INTERMITTENT = "Failures between successes end only after a longer time without one, up to a day."
+    WATCHED_RETURN = "A pager's alert stays open while a return in it is watched for ten minutes."
+
+    # --- Downtime ---
+    UNCERTAIN_ENDS = (
+        "Where probes were lost or outvoted, each end of an outage may be off by an interval and a timeout."
+    )
+    SAMPLED_FAILURES = "In a partial failure, a failed planned probe stands for its whole interval."
+    STEP_FORWARD = "A step forward looks like a time in which fivenines was off, until the next probe."

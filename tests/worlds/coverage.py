@@ -1,0 +1,76 @@
+"""Count how often each rule was really tested, and choose the seeds that CI plays."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+
+from tests.worlds.oracle import Verdict
+from tests.worlds.record import Record
+
+RULES = (
+    # Pages, and what follows them.
+    *("paged", "paged_once_seen", "paged_after_silence", "paged_after_maintenance", "paged_after_restore"),
+    *("stays_down", "escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
+    # Tickets.
+    *("ticket", "learned_late", "monitoring_down", "needless_ticket", "ticket_out_of_hours"),
+    # All-clears.
+    *("all_clear", "false_all_clear", "unproven_recovery", "return_held"),
+    # Needless messages.
+    *("needless_not_theirs", "needless_muted", "needless_blip", "needless_acknowledged", "needless_return"),
+    *("needless_reminder", "needless_recovered", "needless_early", "needless_fallback", "needless_repeated"),
+    *("needless_separate", "duplicate"),
+    # The requests that destinations get.
+    *("stray_resolve", "ticket_key", "acknowledged_for_all", "destination_retry_after"),
+    *("alertmanager_page", "alertmanager_service"),
+    # The requests that services get.
+    *("request_rate", "retries", "retry_after", "planned_probe", "first_probe", "outdated_probe"),
+    # Downtime.
+    *("missing_downtime", "false_downtime", "excluded_downtime", "downtime_sum", "uptime", "watched_time"),
+)
+"""Every rule of the oracle, apart from ``no_exception``, which every world tests."""
+
+Situation = tuple[str, ...]
+
+
+def worlds_by_rule(verdicts: Iterable[Verdict]) -> Counter[str]:
+    """Return in how many worlds each rule was tested."""
+    counts = Counter(dict.fromkeys(RULES, 0))
+    for verdict in verdicts:
+        counts.update(verdict.tested.keys())
+    return counts
+
+
+def situations(record: Record, verdict: Verdict) -> set[Situation]:
+    """Return what a world exercises: each rule that it tests, alone and together with each thing that happens in it."""
+    world = record.world
+    services = {service.name: service for service in world.services}
+    happenings = {act.kind for act in record.acts}
+    for event in world.events:
+        service = services.get(event.subject)
+        details = [event.repeat, event.is_excluded and "excluded", event.covers_team and "team"]
+        if service:
+            details += [service.is_job and "job", service.needs and "follower", service.writes and "writes"]
+        happenings |= {event.kind, *(f"{event.kind} {detail}" for detail in details if detail)}
+    happenings |= {each.kind for each in world.destinations} | {f"{world.locations} locations"}
+    return {(rule,) for rule in verdict.tested} | {(rule, each) for rule in verdict.tested for each in happenings}
+
+
+def choose_shards(found: Mapping[int, set[Situation]], costs: Mapping[int, float], size: int) -> list[list[int]]:
+    """Return two lists of seeds that together have as many situations as possible, for their cost.
+
+    Each list first gets two worlds for every rule.
+    """
+    left = dict(found)
+    seen: Counter[Situation] = Counter()
+    shards: list[list[int]] = [[], []]
+
+    def gain(seed: int, shard: list[int]) -> tuple[int, float]:
+        lacking = sum(sum((rule,) in found[each] for each in shard) < 2 for rule in RULES if (rule,) in found[seed])
+        # A situation is worth having several times, because not every world that has it shows a given fault.
+        novelty = sum(0.4 ** seen[situation] for situation in found[seed])
+        return lacking, novelty / costs[seed]
+
+    for shard in shards * size:
+        best = max(left, key=lambda seed: gain(seed, shard))
+        shard.append(best)
+        seen.update(left.pop(best))
+    return [sorted(shard) for shard in shards]

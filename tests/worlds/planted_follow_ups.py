@@ -1,0 +1,41 @@
+"""Faults to plant in what follows a page: escalations, fallbacks, reminders, windows, jobs and downtime."""
+
+from tests.worlds.planted import Fault
+
+FAULTS = {
+    "a_reminder_postpones_an_escalation": Fault(
+        "cfa.delivery.owed:Tracked._unanswered",
+        "told.at <= since",
+        "max(told.at, told.reminded_at) <= since",
+    ),
+    "only_the_first_reminder_waits": Fault(
+        "cfa.delivery.planning:Planner._is_reminder_due",
+        "max(told.at, told.reminded_at)",
+        "told.at",
+    ),
+    "a_fallback_does_not_wait": Fault(
+        "cfa.delivery.dispatch:DeliveryMonitor._overdue",
+        ">= settings.fallback_after_seconds",
+        ">= 0",
+    ),
+    "a_repeating_window_never_ends": Fault(
+        "cfa.incidents.silence:Mute.is_active",
+        "self.window(at).starts_at",
+        "self.starts_at",
+    ),
+    "an_excluded_window_counts": Fault(
+        "cfa.services.uptime:Timeline._cut",
+        "seen = subtract(seen, excluded)",
+        "pass",
+    ),
+    "any_restart_excuses_a_job": Fault(
+        "cfa.detectors.jobs.state:Job.record_downtime",
+        "end - start > HOLD_SECONDS",
+        "end > start",
+    ),
+    "downtime_ends_at_the_last_failure": Fault(
+        "cfa.detectors.checks.downtime:_changed_at",
+        "target.up_since or target.down_until,",
+        "target.down_until,",
+    ),
+}

@@ -1,0 +1,11 @@
+about: A job stops, and the clock is set back. Its deadline is a time of day, so the page comes ten minutes late.
+breaks: [a_clock_step_moves_a_jobs_deadline]
+world:
+  services:
+  - {name: oak, every: 60, is_job: true}
+  destinations:
+  - {name: chat}
+  events:
+  - {at: 20, kind: hang, subject: oak, seconds: 200}
+  - {at: 30, kind: clock, seconds: 600}
+  seconds: 130

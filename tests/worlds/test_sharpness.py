@@ -1,0 +1,45 @@
+"""The oracle notices when a message that was owed is lost or late, and when a downtime is halved."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.worlds.allowances import Allowance
+from tests.worlds.ci_seeds import CI_SHARDS
+from tests.worlds.generate import generate
+from tests.worlds.play import play
+from tests.worlds.sharpness import measure
+from tests.worlds.world import Destination, Event, Service, World
+
+ROLES = ("page", "escalation", "fallback", "reminder", "all-clear")
+DAMAGES = {"downtime halved", *(f"{role} {damage}" for role in ROLES for damage in ("dropped", "delayed"))}
+
+
+@pytest.mark.slow
+def test_every_damage_to_one_plain_outage_is_noticed():
+    destinations = (
+        Destination("chat", "slack"),
+        Destination("pager", "pagerduty"),
+        Destination("broken", fallback="spare"),
+        Destination("spare", team=None),
+        Destination("manager", team=None),
+    )
+    events = Event(5, "503", "broken", 1000), Event(10, "error", "oak", 200)
+    scores = measure([play(World((Service("oak", remind=60),), destinations, events, 290, escalation=30))])
+    assert scores.keys() == DAMAGES
+    assert {name: score for name, score in scores.items() if score.noticed < score.done} == {}
+
+
+@pytest.mark.proof(part="sharpness")
+def test_most_damage_to_generated_worlds_is_noticed():
+    """Not all can be: where outages overlap or probes were lost, the promises allow more than one outcome."""
+    scores = measure(play(generate(seed)) for seed in CI_SHARDS[0])
+    assert scores.keys() == DAMAGES
+    assert sum(score.noticed for score in scores.values()) >= 0.9 * sum(score.done for score in scores.values()), scores
+    assert {name: score for name, score in scores.items() if score.noticed < 0.7 * score.done} == {}
+
+
+@pytest.mark.parametrize("allowance", Allowance, ids=lambda allowance: allowance.name)
+def test_a_rule_uses_each_allowance(allowance):
+    rules = [path.read_text() for path in Path(__file__).parent.glob("*.py") if not path.name.startswith("test_")]
+    assert any(f"Allowance.{allowance.name}" in text for text in rules)
