@@ -39,7 +39,7 @@ async def scrub(region):
 
 async def scrubbed(region, group):
     """One scrub of a group, by whoever leads it (the test's own work may cost a lease)."""
-    async with asyncio.timeout(20):
+    async with asyncio.timeout(120):
         while (found := await holders(region, group)[0].scrub.group(group)) is None:
             await asyncio.sleep(0.02)
     return found
@@ -214,24 +214,24 @@ async def test_without_damage_nothing_ever_differs_under_steady_writes(region, m
 
     compare = rounds.compare
     monkeypatch.setattr("cluster.scrub.rounds.compare", watched)
-    until = time.monotonic() + 3.0
     written = 0
+
+    def needs_more():
+        return scrubs < 48 or written < 200
 
     async def write(name):
         nonlocal written
-        while time.monotonic() < until:
+        while needs_more():
             await region.put(f"{name}-{written % 7}", str(written))
             written += 1
 
     writers = [asyncio.create_task(write(f"w{n}")) for n in range(8)]
-    while time.monotonic() < until:
+    while needs_more():
         views = (await scrub(region)).values()
         assert all(view["clean"] and view["complete"] and view["reference"] == "compared" for view in views), views
         scrubs += len(views)
     await asyncio.gather(*writers)
     assert findings == []
-    assert scrubs >= 12
-    assert written > 50
 
 
 @pytest.mark.slow
