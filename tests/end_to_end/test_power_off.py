@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="stack", ci=True)]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="stack")]
 
 POWER_OFF_SCENARIO = """
 name: shaken

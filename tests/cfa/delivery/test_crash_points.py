@@ -246,7 +246,7 @@ async def test_a_kill_at_a_sample_of_points_neither_loses_nor_repeats_a_message(
         check(crash_points, world, evaluator, baseline[2])
 
 
-@pytest.mark.proof(part="kills", ci=True)
+@pytest.mark.proof(part="kills")
 async def test_a_kill_at_any_point_neither_loses_nor_repeats_a_message() -> None:
     baseline = await run_with_crash(None)
     assert baseline[0].count > 100

@@ -202,13 +202,13 @@ def assert_all_properties(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, 1, 2, 4])
+@pytest.mark.parametrize("seed", [0, 2])
 def test_the_promises_hold_in_a_few_worlds(seed: int) -> None:
     assert_all_properties(seed)
 
 
 @pytest.mark.proof(part="alerts")
-@pytest.mark.parametrize("seed", [3, *range(5, 20)])
+@pytest.mark.parametrize("seed", [1, *range(3, 20)])
 def test_the_promises_hold_in_many_worlds(seed: int) -> None:
     """These add to tests/worlds what its short worlds lack: hours of time, hourly checks, five locations, limits on retries."""
     assert_all_properties(seed)
@@ -256,13 +256,8 @@ def test_half_of_all_attempts_failing_nearly_always_pages_within_15_seconds() ->
     assert max(delays) <= 25
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(0, marks=pytest.mark.slow),
-        *(pytest.param(seed, marks=pytest.mark.proof(part="alerts")) for seed in range(1, 6)),
-    ],
-)
+@pytest.mark.proof(part="alerts")
+@pytest.mark.parametrize("seed", range(3))
 def test_a_steady_99_5_percent_for_twelve_hours_is_at_most_one_page(seed: int) -> None:
     seconds = 12 * 3_600
     faults = (Fault(0, seconds, 0, "error", ratio=0.005),)

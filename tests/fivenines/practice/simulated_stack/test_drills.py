@@ -15,7 +15,8 @@ from fivenines.practice.simulated_stack.parallel import DrillJob, run
 from fivenines.practice.simulated_stack.simulated_stack import prepare_config
 
 SAMPLE = "router-fails-writes"
-IN_CI = {"canary-host-sick", "endpoint-dns-empty", "leader-crash", "partition-no-quorum", "zone-power-off"}
+IN_CI = {"canary-host-sick", "leader-crash", "partition-no-quorum"}
+"""CI also runs zone-power-off on real processes, and endpoint-dns-empty with two regions."""
 SHORT = """
 name: short
 faults: [{at: 1s, for: 4s, kind: error, router: az1-router-1, status: 500, probability: 0.5}]
