@@ -29,7 +29,7 @@ class Allowance(Enum):
     # --- Pages ---
     EVIDENCE_STARTS_AGAIN = "Nobody probed, or the clock stepped, so an outage or a recovery must be seen anew."
     TIMER_STARTS_AGAIN = "Only the time of day outlives a process, so a clock step or a restore can restart a wait."
-    EXCUSED_RUN = "A job's ping may have been lost while the engine was off for long. It gets two more periods."
+    EXCUSED_RUN = "A job's ping may have been lost while the engine was off for long. It has until its next run."
     FOLLOWER = "A destination that has the page for a needed service is not woken again for those that need it."
     FOLLOWER_IN_OWN_INCIDENT = "A job shares no incident, so a pager that has its cause has no alert to name it in."
     FOLLOWER_IN_WINDOW = "A window covers those that need its service, while it fails or its next result may say so."

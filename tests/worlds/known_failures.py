@@ -7,7 +7,7 @@ the fault is gone. Then delete its function here.
 from collections.abc import Callable
 from functools import partial
 
-from tests.worlds.truth import SLACK, Truth, Violation
+from tests.worlds.truth import CANARY_ABSENCES, LAPSE, SLACK, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, JOB_GRACE_SECONDS
 
 
@@ -70,6 +70,18 @@ def a_crash_escalates_a_recovered_service(truth: Truth, violation: Violation) ->
     return any(act.end <= violation.at <= delivered_by(act.end) for act in truth.acts(("kill",)))
 
 
+def a_dead_locations_vote_shortens_downtime(truth: Truth, violation: Violation) -> bool:
+    """At a recovery, the old failure of a location that has just died completes the quorum, and dates the end."""
+    if violation.rule != "missing_downtime" or truth.world.locations < 3:
+        return False
+    outages = truth.outages(truth.services[violation.service])
+    return any(
+        max(outage.at, outage.end - LAPSE) < absence.at < outage.end
+        for outage in outages
+        for absence in truth.acts(CANARY_ABSENCES)
+    )
+
+
 def a_silenced_follower_holds_its_causes_alert(truth: Truth, violation: Violation) -> bool:
     """A pager's alert stays open for a muted follower that the pager was never told about."""
     if violation.rule != "all_clear" or not truth.destinations[violation.destination].is_pager:
@@ -109,6 +121,7 @@ KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
         a_clock_step_moves_a_jobs_deadline,
         a_short_crash_excuses_a_job,
         a_crash_escalates_a_recovered_service,
+        a_dead_locations_vote_shortens_downtime,
         a_silenced_follower_holds_its_causes_alert,
         a_return_begins_with_another_teams_failure,
     )

@@ -199,7 +199,7 @@ class _Call:
             return None
         if truth.acts((*CANARY_ABSENCES, *CANARY_PAUSES, *CLOCK_STEPS), self._outage.end, self.message.at):
             return None
-        if truth.allows(Allowance.INTERMITTENT, len(self.outages) > 2 and truth.may_be_intermittent(service)):
+        if truth.allows(Allowance.INTERMITTENT, truth.may_be_intermittent(service, self.message.at)):
             return None
         good = [hit for hit in truth.record.hits if hit.service == service.name and self._outage.end <= hit.at]
         checks = {(hit.location, hit.is_extra_check) for hit in good if hit.at + service.within < self.decided_at}

@@ -179,13 +179,19 @@ class Truth:
         counted_from = since + job.run_seconds
         if outage:
             counted_from = max((at for at in self._run_ends(job) if at < outage.end), default=counted_from)
-        deadline = counted_from + job.every + JOB_GRACE_SECONDS
-        absences = self.acts(ENGINE_ABSENCES, counted_from, deadline + SLACK)
-        # After a kill, the engine counts as off since its last write.
-        was_off = sum(act.end - act.at + SLACK for act in absences) > JOB_EXCUSED_AFTER
-        if self.allows(Allowance.EXCUSED_RUN, was_off or any(act.kind == "restore" for act in absences)):
-            return self.after(since, job.run_seconds + 3 * job.every + JOB_GRACE_SECONDS + more_seconds)
-        return self._postponed(max(since, deadline) + more_seconds, self._disturbances(None))
+        due_at = counted_from + job.every
+        while off_until := self._off_until(due_at - JOB_GRACE_SECONDS, due_at + JOB_GRACE_SECONDS):
+            self.allows(Allowance.EXCUSED_RUN)
+            due_at = max(due_at, off_until) + job.every
+        deadline = max(since, due_at + JOB_GRACE_SECONDS)
+        return self._postponed(deadline + more_seconds, self._disturbances(None))
+
+    def _off_until(self, since: float, until: float) -> float | None:
+        """Return the end of the engine's absences in a span, if they may be long enough to excuse a job's run."""
+        absences = self.acts(ENGINE_ABSENCES, since, until + SLACK)
+        is_long = sum(act.end - act.at + SLACK for act in absences) > JOB_EXCUSED_AFTER
+        is_restored = any(act.kind == "restore" for act in absences)  # it counts as off since the backup
+        return max(act.end for act in absences) if is_long or is_restored else None
 
     def _run_ends(self, job: Service) -> list[float]:
         return [each.at for each in self.record.run_ends if each.service == job.name]
