@@ -136,7 +136,7 @@ def test_pure_modules_never_import_shells() -> None:
 
 @cache
 def folder_imports() -> dict[tuple[str, str], list[str]]:
-    """By importing and imported folder, where they are two of the same room: each import with its file."""
+    """By importing and imported folder, where they are two of the same package: each import with its file."""
     folders = {module_name(path): str(path.parent.relative_to(ROOT)) for path in FILES}
     found: dict[tuple[str, str], list[str]] = {}
     for path, tree in trees().items():

@@ -224,11 +224,11 @@ def test_kills_in_an_outage_give_one_page_and_lose_no_recorded_failure(up, centr
     centre.configure(5)
     running = up(centre.folder)
     incident_id = centre.begin_acknowledged_outage()
-    served, dice, killed_at = centre.shop.failures, random.Random(1), []
+    served, rng, killed_at = centre.shop.failures, random.Random(1), []
     for _ in range(kills):
-        enough = len(served) + dice.randint(3, 6)
+        enough = len(served) + rng.randint(3, 6)
         until(lambda enough=enough: len(served) >= enough)
-        time.sleep(dice.choice((0, dice.random())))
+        time.sleep(rng.choice((0, rng.random())))
         running.stop(signal.SIGKILL)
         killed_at.append(time.time())
         running = up(centre.folder)

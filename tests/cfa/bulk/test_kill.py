@@ -21,11 +21,11 @@ from tests.ports import free_port
 
 CHILD = Path(__file__).with_name("kill_child.py")
 ROOT = Path(__file__).resolve().parents[3]
-TABLES, RATE, ILL = 100, 40, 7
+TABLES, RATE, FAILING_TABLE = 100, 40, 7
 
 
 def start(part: str, folder: Path, port: int, *more: str) -> subprocess.Popen[bytes]:
-    """A part in a process of its own."""
+    """Start a component in a process of its own."""
     with (folder.parent / f"{part}.log").open("ab") as log:
         return subprocess.Popen(
             [sys.executable, str(CHILD), part, str(folder), str(port), *more],
@@ -46,8 +46,8 @@ def ask(port: int, method: str, path: str, body: bytes | None = None) -> tuple[i
         connection.close()
 
 
-def asked(port: int, path: str, seconds: float = 30.0) -> Any:
-    """The answer, as soon as there is one."""
+def poll(port: int, path: str, seconds: float = 30.0) -> Any:
+    """Poll until there is a response, and return it."""
     end = time.monotonic() + seconds
     while True:
         with contextlib.suppress(OSError, http.client.HTTPException):
@@ -59,7 +59,7 @@ def asked(port: int, path: str, seconds: float = 30.0) -> Any:
 
 
 class Sender:
-    """A batch a second; knows what it sent."""
+    """Sends a batch a second, and records what it sent."""
 
     def __init__(self, port: int) -> None:
         self.port, self.sequence = port, 0
@@ -72,24 +72,24 @@ class Sender:
             assert time.monotonic() < end
             time.sleep(0.1)
 
-    def send(self, *, ill: bool) -> None:
-        """Table ``ILL`` fails, or none does."""
+    def send(self, *, failing: bool) -> None:
+        """Table ``FAILING_TABLE`` fails, or none does."""
         self.sequence += 1
-        good = {n: RATE for n in range(2 * TABLES) if not (ill and n // 2 == ILL)}
-        bad = {2 * ILL: RATE, 2 * ILL + 1: RATE} if ill else {}
+        good = {n: RATE for n in range(2 * TABLES) if not (failing and n // 2 == FAILING_TABLE)}
+        bad = {2 * FAILING_TABLE: RATE, 2 * FAILING_TABLE + 1: RATE} if failing else {}
         places = {"success": good} | ({"server_fault": bad} if bad else {})
         status, body = ask(
             self.port, "POST", "/v1/counters", counts("lb-1", self.sequence, int(time.time()), places)
         )  # fmt: skip
         assert status == 200, body
-        self.good, self.bad = self.good + (0 if ill else 2 * RATE), self.bad + (2 * RATE if ill else 0)
+        self.good, self.bad = self.good + (0 if failing else 2 * RATE), self.bad + (2 * RATE if failing else 0)
 
 
 class Engine:
     """An alarm engine that is killed and started again, a few seconds after each time that it has begun to respond."""
 
     def __init__(self, folder: Path, collector_url: str) -> None:
-        self.port, self.deaths = free_port(), 0
+        self.port, self.crashes = free_port(), 0
         self.events: set[str] = set()
         self._arguments = (folder, self.port, collector_url)
         self._random = random.Random(1)
@@ -111,24 +111,24 @@ class Engine:
             self.process.send_signal(signal.SIGKILL)
             self.process.wait()
             self.process = start("cfa", *self._arguments)
-            self.deaths += 1
+            self.crashes += 1
             self._dies_at = None
 
 
-def send_until(condition: Callable[[], bool], sender: Sender, engine: Engine, *, ill: bool) -> None:
+def send_until(condition: Callable[[], bool], sender: Sender, engine: Engine, *, failing: bool) -> None:
     """Send a batch each second until the condition holds, and then until the engine has been killed once more."""
     deadline = time.monotonic() + 300
 
     def send_one() -> None:
-        assert time.monotonic() < deadline, f"only {engine.events} after {engine.deaths} kills"
-        sender.send(ill=ill)
+        assert time.monotonic() < deadline, f"only {engine.events} after {engine.crashes} kills"
+        sender.send(failing=failing)
         engine.poll()
         time.sleep(1)
 
     while not condition():
         send_one()
-    deaths = engine.deaths
-    while engine.deaths == deaths:
+    crashes = engine.crashes
+    while engine.crashes == crashes:
         send_one()
 
 
@@ -140,16 +140,16 @@ def test_kill_9_of_the_engine_forgets_nothing(tmp_path: Path) -> None:
     engine = Engine(tmp_path / "cfa", f"http://127.0.0.1:{feed_port}")
     try:
         sender = Sender(feed_port)
-        send_until(lambda: sender.sequence > TICK_SECONDS, sender, engine, ill=False)
-        send_until(lambda: "trigger" in engine.events, sender, engine, ill=True)
-        send_until(lambda: "resolve" in engine.events, sender, engine, ill=False)
+        send_until(lambda: sender.sequence > TICK_SECONDS, sender, engine, failing=False)
+        send_until(lambda: "trigger" in engine.events, sender, engine, failing=True)
+        send_until(lambda: "resolve" in engine.events, sender, engine, failing=False)
         sent = (sender.good, sender.bad)
         # A batch is counted once a batch of a later tick has arrived.
         time.sleep(TICK_SECONDS + 1)
-        sender.send(ill=False)
+        sender.send(failing=False)
 
         def counted() -> tuple[int, int]:
-            sides = asked(engine.port, f"/v1/tables/orders-{ILL}")["views"][0]["sides"]
+            sides = poll(engine.port, f"/v1/tables/orders-{FAILING_TABLE}")["views"][0]["sides"]
             hour = [sides[side]["1h"] for side in ("read", "write")]
             return sum(one["good"] for one in hour), sum(one["bad"] for one in hour)
 
@@ -157,11 +157,11 @@ def test_kill_9_of_the_engine_forgets_nothing(tmp_path: Path) -> None:
         while counted() != sent and time.monotonic() < deadline:
             time.sleep(0.2)
         assert counted() == sent
-        pages = asked(engine.port, "/v1/pages")["pages"]
+        pages = poll(engine.port, "/v1/pages")["pages"]
         logged = sorted((page["event"], page["n"]) for page in pages if page["destination"] == "log")
         assert logged == [("resolve", 1), ("trigger", 1)]
-        incidents = asked(engine.port, "/v1/incidents")["incidents"]
-        assert [(one["scope"], one["state"]) for one in incidents] == [({"table": f"orders-{ILL}"}, "closed")]
+        incidents = poll(engine.port, "/v1/incidents")["incidents"]
+        assert [(one["scope"], one["state"]) for one in incidents] == [({"table": f"orders-{FAILING_TABLE}"}, "closed")]
     finally:
         for process in (engine.process, collector):
             process.kill()

@@ -10,7 +10,7 @@ from tests.cfa.shell_world import FakeCollector
 
 
 def leasing(collector: FakeCollector) -> web.Application:
-    """A collector that also lends, and has been up for long."""
+    """Run a collector that grants leases, and has been up for a long time."""
     app = collector.application()
     LeaseApi(Leases(time.monotonic() - 60)).add_routes(app.router)
     return app

@@ -30,8 +30,8 @@ from tests.ports import free_port
 ROOT = Path(__file__).parents[3]
 
 
-async def test_two_that_ask_at_once_never_both_get_it() -> None:
-    """At one collector and at two, with one of them dead: exactly one may speak; it goes on while it asks, and not longer."""
+async def test_two_engines_never_both_get_the_lease() -> None:
+    """This holds with one collector, and with two of which one is dead. The lease lasts only while it is renewed."""
     async with serving(leasing(FakeCollector())) as one, serving(leasing(FakeCollector())) as two:
         for urls in ([one], [one, two], [one, "http://127.77.7.1:1"]):
             name = "/".join(urls)
@@ -50,8 +50,7 @@ async def test_two_that_ask_at_once_never_both_get_it() -> None:
             await b.close()
 
 
-async def test_without_a_collector_nobody_speaks() -> None:
-    """Who cannot ask does not have it."""
+async def test_without_a_collector_no_engine_gets_the_lease() -> None:
     alone = Lease(["http://127.77.7.1:1"], "j", "a", seconds=2.0)
     assert not await alone.acquire()
     assert alone.remaining() == 0.0
@@ -63,16 +62,16 @@ def contents(store: StateStore) -> dict[str, list[Any]]:
 
 
 def copied(source: StateStore, target: StateStore) -> None:
-    """What a follower does, without the network."""
+    """Copy the database as a standby does, without the network."""
     here = target.position()
     answer = source.changes(here.seq, active=True)
-    anew = not here.source or here.seq < answer.pruned
-    rows, answer = [], source.changes(0, active=True) if anew else answer
+    is_full_copy = not here.source or here.seq < answer.pruned
+    rows, answer = [], source.changes(0, active=True) if is_full_copy else answer
     while answer.rows:
         rows += answer.rows
         answer = source.changes(answer.rows[-1][0], active=True)
     target.apply_changes(
-        rows, ReplicaPosition(source=answer.store, seq=answer.newest, epoch=answer.epoch), full_copy=anew
+        rows, ReplicaPosition(source=answer.store, seq=answer.newest, epoch=answer.epoch), full_copy=is_full_copy
     )
 
 
@@ -83,7 +82,7 @@ def _snapshot(cursor: int) -> Snapshot:
 @pytest.mark.slow
 @settings(deadline=None, max_examples=25)
 @given(st.lists(st.sampled_from(["trigger", "deliver", "fail", "snapshot", "copy", "forget"]), max_size=25))
-def test_the_copy_is_equal_whenever_it_was_made(steps: list[str]) -> None:
+def test_the_copy_equals_the_original_whenever_it_is_made(steps: list[str]) -> None:
     """After any writes and any copies in between, one more copy makes every table the same."""
     import tempfile
 
@@ -114,8 +113,8 @@ def test_the_copy_is_equal_whenever_it_was_made(steps: list[str]) -> None:
         assert contents(one) == contents(two)
 
 
-def test_what_is_gone_is_not_noted_for_ever(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The notes of many snapshots that went are forgotten; a follower that is behind them copies everything and is equal."""
+def test_records_of_deletions_expire(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A follower that is too far behind copies everything instead."""
     monkeypatch.setattr(replica_rows, "PRUNE_EVERY", 200)
     monkeypatch.setattr(replica_rows, "PRUNE_BEHIND", 100)
     with StateStore(tmp_path / "a") as one, StateStore(tmp_path / "b") as two:
@@ -141,7 +140,7 @@ class Pair:
         (folder / "token").write_text("p4ir")
 
     async def start(self, name: str) -> None:
-        """One of them."""
+        """Start one engine."""
         other = self.ports["b" if name == "a" else "a"]
         words = [
             name,
@@ -156,7 +155,7 @@ class Pair:
         )
 
     async def kill(self, name: str) -> None:
-        """With -9."""
+        """Kill one engine with SIGKILL."""
         with contextlib.suppress(ProcessLookupError):
             self.children[name].kill()
         await self.children.pop(name).wait()
@@ -171,7 +170,7 @@ class Pair:
         return {}
 
     async def active(self) -> str | None:
-        """Who speaks, if one does and the other has everything."""
+        """Return the active engine, if there is one and the other has caught up."""
         views = {name: await self.view(name) for name in self.children}
         found = [name for name, view in views.items() if view.get("active")]
         assert len(found) <= 1
@@ -215,14 +214,14 @@ async def pair(folder: Path) -> AsyncIterator[tuple[Pair, FakeCollector, Receive
                 await two.kill(name)
 
 
-def heard(receiver: Receiver) -> list[str]:
+def received(receiver: Receiver) -> list[str]:
     return [one["notice"] for one in receiver.got]
 
 
 @pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.parametrize("order", ["told_then_killed", "killed_then_told", "fresh_second"])
-async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
-    """Killed with -9 after, or before, the page was told, or with a second that began during the incident: one trigger, one resolve."""
+async def test_killing_either_engine_gives_one_page_and_one_resolve(tmp_path: Path, order: str) -> None:
+    """The kill comes before or after the page, or the second engine starts during the incident."""
     async with pair(tmp_path) as (two, collector, receiver):
         await two.start("a")
         if order != "fresh_second":
@@ -245,17 +244,17 @@ async def test_one_page_whoever_dies(tmp_path: Path, order: str) -> None:
         receiver.status = 200
         assert await two.settled() != first
         taken_over = time.monotonic() - began
-        await eventually(lambda: heard(receiver) == ["i-one/trigger/1"], 15)
+        await eventually(lambda: received(receiver) == ["i-one/trigger/1"], 15)
         await two.start(first)
         collector.append(entry(3, "resolve", "one"))
-        await eventually(lambda: heard(receiver) == ["i-one/trigger/1", "i-one/resolve/1"], 20)
+        await eventually(lambda: received(receiver) == ["i-one/trigger/1", "i-one/resolve/1"], 20)
         second = await two.settled()
         await two.kill(second)
         assert await two.settled() == first
         collector.append(entry(4, "trigger", "two"), entry(5, "resolve", "two"))
         await eventually(lambda: len(receiver.got) == 4, 15)
         await asyncio.sleep(1.0)
-    assert heard(receiver) == ["i-one/trigger/1", "i-one/resolve/1", "i-two/trigger/1", "i-two/resolve/1"]
+    assert received(receiver) == ["i-one/trigger/1", "i-one/resolve/1", "i-two/trigger/1", "i-two/resolve/1"]
     assert taken_over < 10
 
 
@@ -274,27 +273,24 @@ async def test_a_page_that_the_standby_has_not_copied_is_repeated_under_its_id_a
         standby.send_signal(signal.SIGCONT)
         await two.settled()
         collector.append(entry(3, "resolve", "one"))
-        await eventually(lambda: "i-one/resolve/1" in heard(receiver), 30)
-    assert heard(receiver) == ["i-one/trigger/1", "i-one/trigger/1", "i-one/resolve/1"]
+        await eventually(lambda: "i-one/resolve/1" in received(receiver), 30)
+    assert received(receiver) == ["i-one/trigger/1", "i-one/trigger/1", "i-one/resolve/1"]
 
 
 @pytest.mark.proof(part="kills", ci=True)
-async def test_killed_at_random_moments_every_page_is_told_once_under_its_id(tmp_path: Path) -> None:
-    """Eight times one of the two, mostly the active one, dies at a random moment while pages flow: none is lost, all are in order.
-
-    What comes twice has the same identity both times, and is at most what was under way at the kills.
-    """
+async def test_random_kills_lose_no_page_and_repeats_keep_their_id(tmp_path: Path) -> None:
+    """There are eight kills, mostly of the active engine. Only messages in flight at a kill may be repeated."""
     chance, cursor, rounds = random.Random(23), 1, 8
     async with pair(tmp_path) as (two, collector, receiver):
         await two.start("a")
         await two.start("b")
         active = await two.settled()
         collector.append(entry(1))
-        for life in range(rounds):
+        for round_number in range(rounds):
             for number in range(6):
                 for word in ("trigger", "update", "resolve"):
                     cursor += 1
-                    collector.append(entry(cursor, word, f"{life}-{number}"))
+                    collector.append(entry(cursor, word, f"{round_number}-{number}"))
                 await asyncio.sleep(0.005)
             await asyncio.sleep(chance.uniform(0.0, 0.25))
             victim = active if chance.random() < 0.8 else {"a": "b", "b": "a"}[active]
@@ -304,24 +300,24 @@ async def test_killed_at_random_moments_every_page_is_told_once_under_its_id(tmp
             await two.start(victim)
             active = await two.settled()
         wanted = {
-            f"i-{life}-{number}/{word}/1"
-            for life in range(rounds)
+            f"i-{round_number}-{number}/{word}/1"
+            for round_number in range(rounds)
             for number in range(6)
             for word in ("trigger", "update", "resolve")
         }
-        await eventually(lambda: set(heard(receiver)) == wanted, 30)
+        await eventually(lambda: set(received(receiver)) == wanted, 30)
         await asyncio.sleep(1.0)
-    told = heard(receiver)
-    assert set(told) == wanted
+    sent = received(receiver)
+    assert set(sent) == wanted
     for incident in {key.split("/")[0] for key in wanted}:
-        words = [key.split("/")[1] for key in told if key.startswith(f"{incident}/")]
+        words = [key.split("/")[1] for key in sent if key.startswith(f"{incident}/")]
         assert list(dict.fromkeys(words)) == ["trigger", "update", "resolve"]
-    assert len(told) - len(wanted) <= rounds * 8
+    assert len(sent) - len(wanted) <= rounds * 8
 
 
 @pytest.mark.proof(part="kills", ci=True)
-async def test_one_that_was_frozen_does_not_speak_when_it_wakes(tmp_path: Path) -> None:
-    """Stopped for longer than its lease and continued, the old one finds that it may not, and follows."""
+async def test_a_frozen_engine_sends_nothing_when_it_resumes(tmp_path: Path) -> None:
+    """It was stopped for longer than its lease, and becomes the standby."""
     async with pair(tmp_path) as (two, collector, receiver):
         await two.start("a")
         await two.start("b")
@@ -344,12 +340,15 @@ async def test_one_that_was_frozen_does_not_speak_when_it_wakes(tmp_path: Path) 
         os.kill(two.children[first].pid, signal.SIGCONT)
         assert await two.settled() == other
         await asyncio.sleep(2.0)
-    assert heard(receiver) == ["i-one/trigger/1", "i-one/resolve/1"]
+    assert received(receiver) == ["i-one/trigger/1", "i-one/resolve/1"]
 
 
 @pytest.mark.proof(part="kills", ci=True)
 async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -> None:
-    """The active judgement dies, then a collector, then the other alarm engine: each incident has one trigger and one resolve."""
+    """The active engine dies, then a collector, then the other engine.
+
+    Each incident has one trigger and one resolve.
+    """
     left, right, receiver = FakeCollector(), FakeCollector(), Receiver()
     async with serving(leasing(left)) as one, serving(receiver.application()) as hook_url:
         async with serving(leasing(right)) as two_url:
@@ -384,8 +383,8 @@ async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -
         finally:
             for name in list(two.children):
                 await two.kill(name)
-    told = heard(receiver)
-    assert sorted(told) == sorted(
+    sent = received(receiver)
+    assert sorted(sent) == sorted(
         ["i-one/trigger/1", "i-two/trigger/1", "i-two/resolve/1", "i-one/resolve/1", "i-three/trigger/1"]
     )
 
@@ -393,11 +392,11 @@ async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -
 @pytest.mark.proof(part="kills", ci=True)
 @pytest.mark.skipif(sys.platform != "linux", reason="limits the files of another process")
 async def test_the_standby_pages_when_the_active_one_cannot_write(tmp_path: Path) -> None:
-    """An engine whose disk takes nothing does not keep the lease."""
+    """An engine that cannot write to its disk gives up the lease."""
     async with pair(tmp_path) as (two, collector, receiver):
         await two.start("a")
         await two.start("b")
         first = await two.settled()
         resource.prlimit(two.children[first].pid, resource.RLIMIT_FSIZE, (1, 1))
         collector.append(entry(1), entry(2, "trigger", "one"))
-        await eventually(lambda: heard(receiver) == ["i-one/trigger/1"], 60)
+        await eventually(lambda: received(receiver) == ["i-one/trigger/1"], 60)

@@ -25,7 +25,7 @@ FOUND_WITHIN_SEEDS = 200
         for first in range(1, SEEDS + 1, SEEDS_PER_TEST)
     ],
 )
-def test_no_seed_breaks_a_promise(first):
+def test_no_seed_breaks_an_invariant(first):
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
     tally = RunTotals()
     for report in run_seeds(range(first, first + SEEDS_PER_TEST), processes=1, repeats=False):
@@ -149,7 +149,7 @@ def test_the_command_says_what_it_did(capsys):
 
 
 def test_options_are_drawn_before_anything_happens():
-    """A seed's options are values: the same each time, and over before the calm."""
+    """A seed's options are the same each time, and its faults end before the quiet phase."""
     for seed in range(50):
         chosen = draw_options(seed)
         assert chosen == draw_options(seed)
