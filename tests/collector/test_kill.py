@@ -48,10 +48,13 @@ async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
     """
     config, rng = config_of(), random.Random(9)
     senders = [Sender(host) for host in HOSTS]
-    for _ in range(6):
+    for life in range(1, 7):
         async with process(config) as child, aiohttp.ClientSession() as session:
             client, stop = Client(config, session), asyncio.Event()
             sending = [asyncio.create_task(sender.send(client, stop)) for sender in senders]
+            async with asyncio.timeout(120):
+                while sum(sender.acknowledged for sender in senders) <= 20 * life:
+                    await asyncio.sleep(0.01)
             await asyncio.sleep(rng.uniform(0.1, 0.4))
             child.kill()
             await asyncio.gather(*sending)

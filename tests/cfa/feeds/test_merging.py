@@ -113,7 +113,7 @@ RUNS = st.lists(st.tuples(st.integers(0, 30), st.integers(0, 2**32), st.integers
 @settings(deadline=None, max_examples=200)
 @given(
     gaps=st.lists(st.tuples(st.sampled_from(FEEDS), st.integers(0, 3)), max_size=40),
-    lives=RUNS,
+    restarts=RUNS,
 )
 def test_the_committed_order_survives_any_crash(
     gaps: list[tuple[str, int]], restarts: list[tuple[int, int, int]]
