@@ -13,11 +13,23 @@ from types import ModuleType
 
 PATCHED_PACKAGES = ("canary", "cfa", "cluster", "collector", "fivenines")
 _REAL = {name: getattr(time, name) for name in ("time", "monotonic", "perf_counter", "time_ns", "monotonic_ns")}
+_in_force: dict[str, Callable[[], float]] = dict(_REAL)
+
+
+def _forward_to_clock_in_force(name: str) -> Callable[[], float]:
+    def read() -> float:
+        return _in_force[name]()
+
+    return read
+
+
+_FORWARDERS = {name: _forward_to_clock_in_force(name) for name in _REAL}
+"""A module that is first imported during a simulation keeps these for good, so they must not belong to one simulation."""
 
 
 @contextmanager
 def patched_clocks(monotonic: Callable[[], float], wall: Callable[[], float]) -> Iterator[None]:
-    """Use these clocks, both in seconds, for the duration of the block. Modules must already be imported."""
+    """Use these clocks, both in seconds, for the duration of the block."""
     virtual: dict[str, Callable[[], float]] = {
         "time": wall,
         "monotonic": monotonic,
@@ -25,19 +37,21 @@ def patched_clocks(monotonic: Callable[[], float], wall: Callable[[], float]) ->
         "time_ns": lambda: int(wall() * 1e9),
         "monotonic_ns": lambda: int(monotonic() * 1e9),
     }
-    patches = [(time, name, _REAL[name], virtual[name]) for name in _REAL]
+    patches = [(time, name, _REAL[name], _FORWARDERS[name]) for name in _REAL]
     patches += [
-        (module, name, value, virtual[clock_name])
+        (module, name, value, _FORWARDERS[clock_name])
         for module in _project_modules()
         for name, value in vars(module).items()
         for clock_name, real in _REAL.items()
         if value is real
     ]
+    _in_force.update(virtual)
     for module, name, _, replacement in patches:
         setattr(module, name, replacement)
     try:
         yield
     finally:
+        _in_force.update(_REAL)
         for module, name, real, _ in patches:
             setattr(module, name, real)
 
