@@ -130,7 +130,7 @@ class Stack:
             at = BEGIN + tick * TICK_SECONDS
             failed = dict(zip(self.row[here:later].tolist(), self.bad[here:later].tolist(), strict=True))
             counters.ingest(_entry(at - 1, ticks, failed))
-            events = judgement.triage.process_events(counters.evaluate(at), at)
+            events = judgement.triage.process_events(counters.evaluate(at)) + judgement.triage.review_all(at)
             self.tickets += sum(event.event == "opened" for event in events)
             self.pages += sum(event.event == "paged" for event in events)
             self.told += events

@@ -180,8 +180,7 @@ class Features:
         )
         self._tables = TablesApi(lambda: pipeline.counter_set, pipeline.lock)
         self.registry.register(pipeline.metrics)
-        engine.is_counter_quiet = lambda incident: pipeline.incidents.is_quiet(incident)  # noqa: PLW0108 -- a restart replaces it
-        engine.counter_incidents, engine.on_action = pipeline.open_incidents, pipeline.apply_actions
+        engine.counter_pipeline = pipeline
         return pipeline.run_from_checkpoint
 
 

@@ -21,7 +21,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
-from cfa.services.states import STATES
+from cfa.services.state_rule import STATES
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
 

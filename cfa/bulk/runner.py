@@ -130,6 +130,10 @@ class CounterPipeline:
             ),
         ]
 
+    def is_quiet(self, incident: Incident) -> bool:
+        """Return whether an incident is one of this pipeline's, and is recovering."""
+        return self.incidents.is_quiet(incident)
+
     async def apply_actions(self) -> None:
         """Apply new operator actions from the journal. After a short wait this continues in the background."""
         task = asyncio.ensure_future(self._apply_actions_with_lock())
@@ -200,7 +204,7 @@ class CounterPipeline:
             events = await asyncio.to_thread(self._evaluate, received_at)
             at = float(self.counter_set.at or 0)
             new_causes = await self._update_causes(at)
-            events = self.counter_triage.triage.process_events(events, at)
+            events = self.counter_triage.process_events(events, at)
             if not self.counter_triage.is_replayed(at):
                 await self._commit([*events, *self._caught_up(at)], causes=new_causes)
             await self._apply_pending_actions()

@@ -15,10 +15,12 @@ def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[Des
     For ``is_stored``, see :class:`MessageContext`.
     """
     context = MessageContext(config.console_url, config.inventory, is_stored)
-    return [
-        import_module(f"cfa.delivery.destinations.{settings.traits.module}").build(name, settings, config, context)
-        for name, settings in destinations_by_name(config.destinations).items()
-    ]
+    clients = []
+    for name, settings in destinations_by_name(config.destinations).items():
+        # Each kind's module is imported only if it is configured, so that an unused mail library takes no memory.
+        module = import_module(f"cfa.delivery.destinations.{settings.traits.module}")
+        clients.append(module.build(name, settings, config, context))
+    return clients
 
 
 def build_pacers(config: CfaConfig) -> dict[str, Pacer]:

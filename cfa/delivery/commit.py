@@ -23,10 +23,11 @@ logger = logging.getLogger("cfa.incidents")
 RETRY_SECONDS = 1.0
 
 Decide = Callable[[list[Incident]], list[IncidentEvent]]
+"""A function that derives events from the stored incidents."""
 
 
 class Committer:
-    """The one writer of incidents and notifications. ``wake`` signals new notifications."""
+    """The one writer of incidents and notifications."""
 
     def __init__(
         self,
@@ -35,16 +36,19 @@ class Committer:
         clock: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._store, self.planner, self._clock = store, planner, clock
-        offset = clock() - monotonic()
-        self._now: Callable[[], float] = lambda: monotonic() + offset
-        """The clock for waiting. It starts at the time of day, so that stored times still count after a restart."""
+        self.planner = planner
         self.wake: Callable[[], None] = lambda: None
-        self._lock, self._has_recalled = asyncio.Lock(), False
+        """Called when there are new notifications. It is replaced once the outbox exists."""
         self.error: str | None = None
         """The error that is blocking the current commit, if any."""
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
         """The notifications outside the routes by their origin, and those about a broken destination."""
+        self._store = store
+        self._clock = clock
+        self._monotonic = monotonic
+        self._clock_offset = clock() - monotonic()
+        self._lock = asyncio.Lock()
+        self._has_recalled_open_incidents = False
 
     async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> int:
         """Commit events together with the state from ``build_state``, and return the number of new notifications."""
@@ -54,62 +58,94 @@ class Committer:
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
         """Commit the events that ``decide`` derives from the open incidents, plus those closed after ``since``."""
         async with self._lock:
-            store = self._store
-            events = decide(
-                await (store.poll(store.open_incidents) if since is None else store.run(store.incidents, since))
-            )
-            return await self._commit(events, Commit) if events else 0
+            if since is None:
+                incidents = await self._store.poll(self._store.open_incidents)
+            else:
+                incidents = await self._store.run(self._store.incidents, since)
+            events = decide(incidents)
+            if not events:
+                return 0
+            return await self._commit(events, Commit)
 
     async def commit_due(self, overdue: Sequence[Notification]) -> None:
         """Commit the notifications that time calls for, and the fallbacks for those that are ``overdue``."""
         async with self._lock:
             await self._recall(notification.incident.id for notification in overdue)
-            if due := self.planner.plan_due(self._clock(), self._now(), overdue):
+            due = self.planner.plan_due(self._clock(), self._now(), overdue)
+            if due:
                 await self._write(Commit(notifications=tuple(due)))
+
+    def _now(self) -> float:
+        """Return the time on the clock for waiting.
+
+        It never steps, but it starts at the time of day, so that stored times still count after a restart.
+        """
+        return self._monotonic() + self._clock_offset
 
     async def _commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit]) -> int:
         for event in events:
-            is_internal = event.incident.is_internal and event.incident.state == "open"
-            level = logging.ERROR if is_internal else logging.INFO
-            message = event.incident.summary if is_internal else event.reason
-            logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, message)
+            _log_event(event)
         await self._recall(event.incident.id for event in events)
-        state, changed = build_state(), tuple((event.at, event.incident) for event in events)
-        planned = tuple(notification for event in events for notification in self.planner.plan(event, self._now()))
-        return await self._write(replace(state, incidents=state.incidents + changed, notifications=planned))
+        state = build_state()
+        notifications: list[Notification] = []
+        for event in events:
+            notifications += self.planner.plan(event, self._now())
+        changed = tuple((event.at, event.incident) for event in events)
+        return await self._write(
+            replace(state, incidents=state.incidents + changed, notifications=tuple(notifications))
+        )
 
-    async def _recall(self, names: Iterable[str]) -> None:
+    async def _recall(self, incident_ids: Iterable[str]) -> None:
         """Load what was sent about these incidents, and at first about all open ones, unless the planner knows it."""
-        store, unknown = self._store, set(names)
-        if not self._has_recalled:
-            unknown |= {incident.id for incident in await store.run(store.open_incidents)}
-        for name in sorted(unknown - self.planner.tracked.keys()):
-            if (incident := await store.run(store.incident, name)) is not None:
-                sent = await store.run(store.latest_notifications, name, list(self.planner.routes.aliases))
-                self.planner.recall(incident, sent, await store.run(store.notification_counts, name), self._now())
-        self._has_recalled = True
+        store = self._store
+        wanted = set(incident_ids)
+        if not self._has_recalled_open_incidents:
+            wanted |= {incident.id for incident in await store.run(store.open_incidents)}
+        for incident_id in sorted(wanted - self.planner.tracked.keys()):
+            incident = await store.run(store.incident, incident_id)
+            if incident is None:
+                continue  # it is new
+            sent = await store.run(store.latest_notifications, incident_id, list(self.planner.routes.aliases))
+            counts = await store.run(store.notification_counts, incident_id)
+            self.planner.recall(incident, sent, counts, self._now())
+        self._has_recalled_open_incidents = True
 
     async def _write(self, commit: Commit) -> int:
-        """Write a commit. If it is given up, the planner forgets what it has planned, which is then still owed."""
+        """Write a commit, and return the number of new notifications."""
         try:
-            new = await self._write_until_stored(commit)
+            new_count = await self._write_until_stored(commit)
         except BaseException:
-            self.planner.tracked, self._has_recalled = {}, False
+            # The planner counts these messages as sent. It must forget that, so that they are still owed.
+            self.planner.tracked.clear()
+            self._has_recalled_open_incidents = False
             raise
-        origins = ("pager_path" if each.incident.is_about_delivery else each.origin for each in commit.notifications)
-        self.added.update(filter(None, origins))
-        if new:
+        for notification in commit.notifications:
+            if notification.incident.is_about_delivery:
+                self.added["pager_path"] += 1
+            elif notification.origin:
+                self.added[notification.origin] += 1
+        if new_count:
             self.wake()
-        return new
+        return new_count
 
     async def _write_until_stored(self, commit: Commit) -> int:
         while True:
             try:
-                new, self.error = await self._store.run(self._store.apply, commit, self._clock()), None
+                new_count = await self._store.run(self._store.apply, commit, self._clock())
             except sqlite3.OperationalError as error:
                 if self.error is None:
                     logger.exception("cannot commit")
                 self.error = f"the alarm engine cannot save, and pages nobody until it can: {error}"
                 await asyncio.sleep(RETRY_SECONDS)
             else:
-                return new
+                self.error = None
+                return new_count
+
+
+def _log_event(event: IncidentEvent) -> None:
+    """Log an event. A problem of the engine itself is logged in full, because its own message may not get out."""
+    incident = event.incident
+    if incident.is_internal and incident.state == "open":
+        logger.error("%s %s: %s (%s)", incident.id, event.event, incident.severity, incident.summary)
+    else:
+        logger.info("%s %s: %s (%s)", incident.id, event.event, incident.severity, event.reason)

@@ -1,112 +1,190 @@
-"""Compare what one destination is owed of an alert with what it was told, and name the message that is due (pure).
+"""Compare one alert with what one destination was told of it, and name the message that is due (pure).
 
 ``docs/reference/incidents.md`` has these rules as a table. No rule looks at an event, so a message that is owed stays
-owed until it has been planned.
+owed until it has been planned. :mod:`cfa.delivery.facts` gathers the facts that the rules need.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from enum import Enum, auto
 from typing import Literal, NamedTuple
+
+from msgspec.structs import replace
 
 from cfa.incidents.alert_status import OUTLASTED, AlertStatus
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, NotificationKind, Reported, Stage
 from fivenines_core.wire.flapping import RETURNED
 
-ACKNOWLEDGED, CHANGED = "acknowledged", "changed"
+ACKNOWLEDGED = "acknowledged"
+"""The reason of an update that says who has taken an alert."""
+CHANGED = "changed"
+"""The reason of an update that says that other checks of a service fail, or that it has recovered."""
 
-Level = Literal["nothing", "ticket", "reports", "return", "page", "missed"]
-"""What an alert calls for. ``reports`` is a ticket for each change, and ``missed`` a page for an outage that is over."""
+
+class Owed(Enum):
+    """What a destination should have had of an alert by now."""
+
+    NOTHING = auto()
+    """The alert is pending, muted or over, or it is not this destination's."""
+    TICKET = auto()
+    TICKET_FOR_EACH_CHANGE = auto()
+    """The alert is about a trouble of fivenines whose every report is news."""
+    UPDATE_FOR_RETURN = auto()
+    """The alert has come back under the flapping rule, and has not lasted long enough for a page."""
+    PAGE = auto()
+    CLOSED_TICKET = auto()
+    """The outage was over before its page could be sent. The destination still hears that it happened."""
 
 
-class Claim(NamedTuple):
-    """A destination's right to an alert: by its routes, after an escalation's time, or for an ``overdue`` one."""
+class Routing(NamedTuple):
+    """The way by which an alert reaches a destination."""
 
-    origin: Literal["route", "escalation", "fallback"] = "route"
+    origin: Literal["route", "escalation", "fallback"]
     after_seconds: float = 0.0
-    overdue: str = ""
+    """For an escalation, how long the page went unacknowledged."""
+    failing_destination: str = ""
+    """For a fallback, the destination that has not accepted the page."""
+
+
+BY_ROUTE = Routing("route")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Position:
-    """One alert at one destination. ``claim`` is None if it is not owed there, although it may have been ``told``.
-
-    * ``extent``: the checks and addresses that fail, or those last reported if it is too soon for another update.
-    * ``carrier``: the page for another alert of the incident that this one may ride along with.
-    * ``was_named``: a message named it a moment ago, while it was pending.
-    * ``has_cause``: the destination was paged for a service that this one needs, and that still explains it.
-    * ``is_after_hours``: the destination takes no new tickets at this time of day.
-    """
+class AlertFacts:
+    """Everything that decides about one alert at one destination."""
 
     alert: AlertStatus
-    level: Level
+    owed: Owed
+    routing: Routing | None
+    """None if the alert is not this destination's now. It may have been, so that the destination is owed its end."""
     told: Reported | None
-    claim: Claim | None
-    extent: str = ""
-    carrier: Reported | None = None
-    was_named: bool = False
-    has_cause: bool = False
-    is_reminder_due: bool = False
-    is_after_hours: bool = False
+    """None if the destination has never heard of it."""
+    failing_at: str
+    """The checks, zone and address to report as failing."""
+    shared_page: Reported | None
+    """The destination's page for another alert of the incident, if that page can stand for this alert too."""
+    was_just_named: bool
+    """True if a message named the service a moment ago, while its alert was still pending."""
+    has_page_for_cause: bool
+    """True if the destination was paged for a service that this one needs, and that still explains it."""
+    is_reminder_due: bool
+    is_after_hours: bool
+    """True if the destination takes no new tickets at this time of day."""
 
-    def reported(self, stage: Stage, at: float) -> Reported:
+    def reported(self, stage: Stage, now: float) -> Reported:
         """Return what the destination knows after a message that brings it up to date."""
-        alert = self.alert
         return Reported(
-            alert.service, stage, at, alert.pages, alert.changes, self.extent, page_sent_at=alert.changed_at
+            service=self.alert.service,
+            stage=stage,
+            at=now,
+            pages=self.alert.pages,
+            changes=self.alert.changes,
+            failing_at=self.failing_at,
+            page_sent_at=self.alert.changed_at,
         )
 
 
 class Step(NamedTuple):
-    """The alert's new record at the destination, and the kind and reason of a message if one is needed."""
+    """What the destination knows of the alert afterwards, and the kind and reason of a message, if that takes one."""
 
     told: Reported | None
     kind: NotificationKind | None = None
     reason: str = ""
 
+    @property
+    def stays_open(self) -> bool:
+        """True if the destination is left with an alert whose end it has yet to hear."""
+        return self.told is not None and self.told.is_open
 
-def compare(position: Position, now: float) -> Step:
+
+def compare(facts: AlertFacts, now: float) -> Step:
     """Return the next step for an alert at a destination. ``now`` is on the clock for waiting."""
-    alert, level = position.alert, position.level if position.claim else "nothing"
-    told = position.told if position.told and position.told.stage != "resolved" else None
-    page = told if told and told.stage != "ticket" else None
+    alert = facts.alert
+    told = facts.told if facts.told and facts.told.is_open else None
+
+    # Whoever has heard of an alert hears of its end, even if it has since been muted or routed elsewhere.
     if told and alert.phase == "ended":
         return Step(replace(told, stage="resolved"), "resolve", CHANGED)
-    if level == "missed" and position.told is None:
-        return Step(position.reported("resolved", now), "resolve", CHANGED)
-    if level in ("ticket", "reports") and (told is None or (level == "reports" and alert.changes > told.changes)):
-        if position.is_after_hours:
-            return Step(position.told)
-        return Step(position.reported("ticket", now), "ticket", alert.reason)
-    if level in ("page", "return") and (page is None or alert.pages > page.pages):
-        return _announce(position, page, now)
-    return _follow_up(position, page) if page else Step(position.told)
+    if facts.owed is Owed.CLOSED_TICKET and facts.told is None:
+        return Step(facts.reported("resolved", now), "resolve", CHANGED)
+
+    if _is_ticket_due(facts, told):
+        if facts.is_after_hours:
+            return Step(facts.told)
+        return Step(facts.reported("ticket", now), "ticket", alert.reason)
+
+    # A ticket woke nobody. If its alert now calls for a page, the destination counts as not told.
+    announced = told if told and told.stage != "ticket" else None
+    if facts.owed in (Owed.PAGE, Owed.UPDATE_FOR_RETURN) and (announced is None or alert.pages > announced.pages):
+        return _announce(facts, announced, now)
+    if announced:
+        return _follow_up(facts, announced)
+    return Step(facts.told)
 
 
-def _announce(position: Position, page: Reported | None, now: float) -> Step:
-    """Return the step for an alert that calls for a page. ``page`` is the one that this outage has had here already."""
-    alert, carrier, origin = position.alert, position.carrier, position.claim and position.claim.origin
-    if page and page.stage in ("page", "acknowledged") and alert.reason == OUTLASTED:
-        return Step(replace(page, pages=alert.pages), "update", OUTLASTED)
-    if carrier and (origin != "escalation" or carrier.stage == "page"):
-        rider = position.reported("page", carrier.at if carrier.stage == "page" else now)
-        is_known = position.was_named or page is not None
-        return Step(replace(rider, page_sent_at=carrier.page_sent_at), None if is_known else "update", JOINED)
-    if position.has_cause:
-        return Step(position.reported("named", now), None if page else "update", FOLLOWS)
-    if position.level == "return" and origin == "route":
-        returned = replace(position.reported("returned", now), woken_for=alert.returns if position.was_named else None)
-        return Step(returned, None if position.was_named else "update", RETURNED)
-    return Step(position.reported("page", now), "trigger", alert.reason)
+def _is_ticket_due(facts: AlertFacts, told: Reported | None) -> bool:
+    if facts.owed is Owed.TICKET:
+        return told is None
+    if facts.owed is Owed.TICKET_FOR_EACH_CHANGE:
+        return told is None or facts.alert.changes > told.changes
+    return False
 
 
-def _follow_up(position: Position, page: Reported) -> Step:
-    """Return the step for an alert whose page the destination has."""
-    alert = position.alert
-    if alert.acknowledged_at is not None and page.stage in ("page", "returned"):
-        return Step(replace(page, stage="acknowledged"), "update", ACKNOWLEDGED)
+def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step:
+    """Return the step for an alert that calls for a page. It gets one, unless an update will do.
+
+    ``announced`` is set if the destination has heard of this outage already.
+    """
+    alert = facts.alert
+    origin = facts.routing.origin if facts.routing else None
+
+    # The service has outlasted its cause. This destination never relied on the cause's page, and is awake already.
+    if announced and announced.has_page and alert.reason == OUTLASTED:
+        return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
+
+    # Services that fail together are one page. But an escalation wakes somebody, even if another alert was taken.
+    if (page := facts.shared_page) and not (origin == "escalation" and page.stage == "acknowledged"):
+        # Under an unacknowledged page, the alert escalates together with it. Otherwise its own wait begins now.
+        waiting_since = page.at if page.stage == "page" else now
+        told = replace(facts.reported("page", waiting_since), page_sent_at=page.page_sent_at)
+        is_known = facts.was_just_named or announced is not None
+        return Step(told) if is_known else Step(told, "update", JOINED)
+
+    # The database has paged here, so the shop that needs it does not.
+    if facts.has_page_for_cause:
+        told = facts.reported("named", now)
+        return Step(told) if announced else Step(told, "update", FOLLOWS)
+
+    # A flapping service does not wake its team each time. A fallback has no earlier page to add to, and is paged.
+    if facts.owed is Owed.UPDATE_FOR_RETURN and origin == "route":
+        told = facts.reported("returned", now)
+        if facts.was_just_named:
+            return Step(replace(told, woken_for=alert.returns))
+        return Step(told, "update", RETURNED)
+
+    return Step(facts.reported("page", now), "trigger", alert.reason)
+
+
+def _follow_up(facts: AlertFacts, told: Reported) -> Step:
+    """Return the step for an alert that the destination has heard of, and that calls for no further page."""
+    alert = facts.alert
+    # This comes before the mute, so that somebody who was woken learns that they can go back to sleep.
+    if alert.is_acknowledged and told.awaits_acknowledgement:
+        return Step(replace(told, stage="acknowledged"), "update", ACKNOWLEDGED)
     if alert.muted_by:
-        return Step(page)
-    if alert.changes > page.changes:
-        return Step(replace(page, changes=alert.changes, extent=position.extent), "update", alert.reason)
-    if position.extent != page.extent:
-        return Step(replace(page, extent=position.extent), "update", CHANGED)
-    return Step(page, "update", REMINDER) if position.is_reminder_due else Step(page)
+        return Step(told)
+    if alert.changes > told.changes:
+        return Step(replace(told, changes=alert.changes, failing_at=facts.failing_at), "update", alert.reason)
+    if facts.failing_at != told.failing_at:
+        return Step(replace(told, failing_at=facts.failing_at), "update", CHANGED)
+    if facts.is_reminder_due:
+        return Step(told, "update", REMINDER)
+    return Step(told)
+
+
+Steps = dict[str, Step]
+"""The steps of an incident's alerts at one destination, by service."""
+
+
+def services_still_open(steps: Steps) -> list[str]:
+    """Return the services whose alerts are open at the destination after these steps."""
+    return [service for service, step in steps.items() if step.stays_open]

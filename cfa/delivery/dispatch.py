@@ -9,10 +9,11 @@ import sqlite3
 import time
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from math import inf
 from typing import Any
 
 from cfa.config import CfaConfig
-from cfa.config.destinations import destinations_by_name
+from cfa.config.destinations import Destination, destinations_by_name
 from cfa.delivery.commit import Committer
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, MAX_POLL_SECONDS
@@ -51,7 +52,8 @@ class DeliveryMonitor:
         self._store = store
         self._outbox = outbox
         self._clock = clock
-        self._time_to_page_at = self._disk_failed_at = float("-inf")
+        self._time_to_page_at = -inf
+        self._disk_failed_at = -inf
         self._time_to_page: dict[str, Any] = summary(())
         self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._time_to_page}
         """The ``delivery`` section of the status."""
@@ -59,9 +61,11 @@ class DeliveryMonitor:
     def can_reach_nobody(self) -> bool:
         """Return True if every destination for pages is broken, or if there is only the log and it cannot be written."""
         aliases = self.committer.planner.routes.aliases
-        if paged := {aliases[name] for name, each in self._configured.items() if each.pages_someone}:
-            return paged <= {row["name"] for row in self.view["destinations"] if row["broken"]}
-        return self._store.is_in_memory and self._outbox.names == (LOG,)
+        paging = {aliases[name] for name, settings in self._configured.items() if settings.pages_someone}
+        if not paging:
+            return self._store.is_in_memory and self._outbox.names == (LOG,)
+        broken = {row["name"] for row in self.view["destinations"] if row["broken"]}
+        return paging <= broken
 
     async def run(self) -> None:
         """Poll until cancelled."""
@@ -70,41 +74,52 @@ class DeliveryMonitor:
             try:
                 await self.poll()
             except sqlite3.Error:
-                logger.exception("cannot look after the outbox")
+                logger.exception("cannot check the outbox")
             # With thousands of open alerts, a poll must leave time for evaluation.
-            await asyncio.sleep(min(MAX_POLL_SECONDS, max(POLL_SECONDS, 10 * (self._outbox.monotonic() - began))))
+            poll_seconds = self._outbox.monotonic() - began
+            await asyncio.sleep(min(MAX_POLL_SECONDS, max(POLL_SECONDS, 10 * poll_seconds)))
 
     async def poll(self) -> None:
         """Plan the notifications that are due, and check the destinations."""
-        pending = await self._store.poll(self._store.pending_counts)
-        waiting = {name: await self._outbox.waiting(name) for name in self._configured if name in pending}
-        await self.committer.commit_due([each for name, rows in waiting.items() for each in self._overdue(name, rows)])
-        now, monotonic = self._clock(), self._outbox.monotonic()
-        backlogs = {name: backlog_of(self._configured[name], rows, now - monotonic) for name, rows in waiting.items()}
-        await self._check_destinations({name: each for name, each in backlogs.items() if each}, pending, now)
+        pending_counts = await self._store.poll(self._store.pending_counts)
+        waiting = {name: await self._outbox.waiting(name) for name in self._configured if name in pending_counts}
+
+        overdue = []
+        for name, rows in waiting.items():
+            overdue += self._overdue(name, rows)
+        await self.committer.commit_due(overdue)
+
+        now = self._clock()
+        monotonic_offset = now - self._outbox.monotonic()
+        failing = {}
+        for name, rows in waiting.items():
+            if backlog := backlog_of(self._configured[name], rows, monotonic_offset):
+                failing[name] = backlog
+        await self._check_destinations(failing, pending_counts, now)
 
     def _overdue(self, name: str, waiting: Sequence[PendingNotification]) -> list[Notification]:
-        """Return the pages that should go to a destination's fallback.
-
-        A page also waits for the earlier messages about its incident, and for a pause that the destination asked for.
-        """
+        """Return the pages, and the updates that stand for one, that should go to a destination's fallback."""
         routes = self.committer.planner.routes
-        settings, now = routes.fallbacks.get(routes.aliases[name]), self._outbox.monotonic()
-        if settings is None or not any(pending.attempts for pending in waiting):
+        settings = routes.fallbacks.get(routes.aliases[name])
+        # A page that only waits for grouping or the rate limit is not stuck.
+        has_failed = any(pending.attempts for pending in waiting)
+        if settings is None or not has_failed:
             return []
-        rejected = {
-            pending.notification.incident.id
-            for pending in waiting
-            if pending.attempts >= settings.fallback_after_attempts
-            or pending.number in self._outbox.permanently_rejected
-        }
-        return [
-            pending.notification
-            for pending in waiting
-            if pending.notification.notify == "trigger" or pending.notification.announces
-            if pending.notification.incident.id in rejected
-            or now - pending.created_at >= settings.fallback_after_seconds
-        ]
+        # A page may never have been tried itself, because it waits behind an earlier message about its incident.
+        rejected_incidents = {each.notification.incident.id for each in waiting if self._is_rejected(each, settings)}
+        overdue = []
+        for pending in waiting:
+            notification = pending.notification
+            stands_for_page = notification.notify == "trigger" or bool(notification.announces)
+            has_waited_too_long = self._outbox.monotonic() - pending.created_at >= settings.fallback_after_seconds
+            if stands_for_page and (has_waited_too_long or notification.incident.id in rejected_incidents):
+                overdue.append(notification)
+        return overdue
+
+    def _is_rejected(self, pending: PendingNotification, settings: Destination) -> bool:
+        return (
+            pending.attempts >= settings.fallback_after_attempts or pending.number in self._outbox.permanently_rejected
+        )
 
     async def _check_destinations(
         self, failing: Mapping[str, DeliveryBacklog], pending: Mapping[str, int], now: float
@@ -112,8 +127,10 @@ class DeliveryMonitor:
         """Open or close incidents about broken destinations, and refresh :attr:`view`."""
         store = self._store
         unhealthy = broken_destinations(failing, self._configured, now)
-        self._disk_failed_at = now if store.is_in_memory else self._disk_failed_at
-        if now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS:  # the incident about the disk covers the log
+        if store.is_in_memory:
+            self._disk_failed_at = now
+        # A full disk breaks the log too, until its next retry. The incident about the disk covers that.
+        if now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS:
             unhealthy.pop(LOG, None)
         look_back = now - RESOLVED_SECONDS if unhealthy else None
         await self.committer.decide(partial(self._evaluate_destinations, unhealthy, now), since=look_back)

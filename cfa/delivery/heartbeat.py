@@ -46,9 +46,8 @@ class HeartbeatSender:
         self._alive = alive
         self._labels = labels
         self._clock = clock
-        self._poster = JsonPoster(
-            config.url_file or config.url, config, ALERTS if config.kind == "alertmanager" else ""
-        )
+        path = ALERTS if config.kind == "alertmanager" else ""
+        self._poster = JsonPoster(config.url_file or config.url, config, path)
         self._wait_seconds = 0.0
         """The delay that the receiver has requested before the next attempt."""
         self.outcomes: Counter[str] = Counter()
@@ -60,8 +59,11 @@ class HeartbeatSender:
         """Send heartbeats until cancelled."""
         while True:
             outcome = await self.beat()
-            every = self._config.every_seconds
-            await asyncio.sleep(every if outcome == "sent" else max(1.0, min(10.0, every / 6), self._wait_seconds))
+            await asyncio.sleep(self._config.every_seconds if outcome == "sent" else self._retry_seconds())
+
+    def _retry_seconds(self) -> float:
+        """Return the wait after a missed heartbeat: short enough for several tries before the receiver raises the alarm."""
+        return max(1.0, min(10.0, self._config.every_seconds / 6), self._wait_seconds)
 
     async def beat(self) -> str:
         """Send one heartbeat if the engine is alive, and return ``sent``, ``failed`` or ``withheld``."""
@@ -74,24 +76,31 @@ class HeartbeatSender:
         except DeliveryFailed as error:
             if self.error is None:
                 logger.warning("the heartbeat does not get through: %s", error)
-            self.error, self._wait_seconds = str(error), error.wait_seconds
+            self.error = str(error)
+            self._wait_seconds = error.wait_seconds
             self.outcomes["failed"] += 1
             return "failed"
-        self.sent_at, self.error, self._wait_seconds = now, None, 0.0
+        self.sent_at = now
+        self.error = None
+        self._wait_seconds = 0.0
         self.outcomes["sent"] += 1
         return "sent"
 
     async def _send(self, now: float) -> None:
         if self._config.kind == "alertmanager":
             await self._poster.post([self._watchdog_alert(now)])
-        elif (response := await self._poster.post_bytes(b"")).startswith(NOT_COUNTED):
+            return
+        response = await self._poster.post_bytes(b"")
+        if response.startswith(NOT_COUNTED):
             raise DeliveryFailed(f"the receiver does not count it: {response}", wait_seconds=IGNORED_SECONDS)
 
     def _watchdog_alert(self, now: float) -> dict[str, Any]:
         """Build an alert that always fires, so that its absence is the alarm."""
         return {
             "labels": {"alertname": "Watchdog", "severity": "none", **self._labels},
-            "annotations": {"summary": "fivenines judges. This alert always fires; when it ends, nobody judges."},
+            "annotations": {
+                "summary": "fivenines is running. This alert always fires; if it ends, monitoring has stopped."
+            },
             "startsAt": rfc3339(now),
             "endsAt": rfc3339(now + ALIVE_PERIODS * self._config.every_seconds),
         }

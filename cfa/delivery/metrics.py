@@ -23,12 +23,15 @@ class DeliveryMetrics(Collector):
     def __init__(
         self, outbox: Outbox, monitor: DeliveryMonitor, heartbeat: HeartbeatSender | None, *, alone: bool
     ) -> None:
-        self._outbox, self._monitor, self._heartbeat, self._alone = outbox, monitor, heartbeat, alone
+        self._outbox = outbox
+        self._monitor = monitor
+        self._heartbeat = heartbeat
+        self._alone = alone
 
     def collect(self) -> Iterator[Metric]:
         """Yield the delivery metrics. The 30-day statistics come from the database, so they survive a restart."""
         yield self._time_to_page()
-        stats, rows = self._monitor.view["time_to_page"], self._monitor.view["destinations"]
+        stats = self._monitor.view["time_to_page"]
         month = {"0.5": stats["p50_seconds"], "0.95": stats["p95_seconds"], "1": stats["most_seconds"]}
         yield quantiles(
             "cfa_time_to_page_month_seconds",
@@ -36,7 +39,9 @@ class DeliveryMetrics(Collector):
             month,
             "quantile",
         )
-        broken, waits = ({row["name"]: row[key] for row in rows} for key in ("broken", "page_waits_seconds"))
+        rows = self._monitor.view["destinations"]
+        broken = {row["name"]: row["broken"] for row in rows}
+        waits = {row["name"]: row["page_waits_seconds"] for row in rows}
         yield gauge("cfa_destination_broken", "1 while a destination fails to accept pages", broken, "destination")
         yield gauge("cfa_page_waits_seconds", "Age of the oldest page whose delivery failed", waits, "destination")
         yield counter(

@@ -1,84 +1,151 @@
-"""Say which alerts of an incident each destination should know of now (pure)."""
+"""Say which alerts of an incident each destination should know of now: by route, fallback or escalation (pure)."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Sequence
 
-from cfa.delivery.comparison import Claim, Level
-from cfa.delivery.record import Record
+from cfa.config.destinations import NotifiedSeverity
+from cfa.delivery.comparison import BY_ROUTE, Owed, Routing
 from cfa.delivery.routes import Routes, concerns
-from cfa.incidents.alert_status import AlertStatus
+from cfa.delivery.tracked import IsFailing, Routings, TrackedIncident
+from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import LOG, Notification
-from fivenines_core.wire.flapping import STAYS_DOWN
+from cfa.incidents.source import Source
+from fivenines_core.model.fault_barrier import FaultBarrier
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
-IsFailing = Callable[[Incident, str], bool]
-Claims = dict[str, dict[str, Claim]]
-"""The claims of each destination, by service."""
+
+def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None) -> Owed:
+    """Return what an alert calls for at a destination that it reaches by this way."""
+    if routing is None or alert.muted_by or alert.phase == "pending":
+        return Owed.NOTHING
+    if alert.phase == "ended":
+        return Owed.CLOSED_TICKET if _was_missed(incident, routing) else Owed.NOTHING
+    if incident.severity == "ticket":
+        is_each_report_news = incident.trouble and incident.trouble.notifies_each_report
+        return Owed.TICKET_FOR_EACH_CHANGE if is_each_report_news else Owed.TICKET
+    if alert.has_paged:
+        return Owed.PAGE
+    if alert.returns:
+        return Owed.UPDATE_FOR_RETURN
+    return Owed.NOTHING
 
 
-@dataclass(slots=True)
-class Tracked:
-    """An incident's latest version, its alerts and parts by service, their routes, and each destination's record."""
+def _was_missed(incident: Incident, routing: Routing) -> bool:
+    """Return whether an outage that is over would have paged this destination, had there been time."""
+    # Its results arrived late. That is announced as it closes, and not again when somebody adds a note.
+    if incident.reason == LEARNED_LATE and incident.timeline[-1].event in ("closed", "muted"):
+        return True
+    # Its page is still stuck at another destination. Of a false alarm, the fallback need not hear at all.
+    return routing.origin == "fallback" and not incident.is_retracted
 
-    incident: Incident
-    alerts: dict[str, AlertStatus] = field(default_factory=dict)
-    parts: dict[str, AffectedService] = field(default_factory=dict)
-    routed: Claims = field(default_factory=dict)
-    records: dict[str, Record] = field(default_factory=dict)
 
-    def extent(self, service: str) -> str:
-        """Return the checks, zone and address at which a service fails."""
-        part = self.parts.get(service)
-        return " ".join((*part.checks, part.scope.get("zone", ""), part.scope.get("router", ""))) if part else ""
+# --- Routes ---
 
-    def level(self, alert: AlertStatus, claim: Claim | None) -> Level:
-        """Return what an alert calls for at a destination that has this claim to it."""
-        incident = self.incident
-        if alert.phase == "ended" and not alert.muted_by:
-            is_late = incident.reason == LEARNED_LATE and incident.timeline[-1].event in ("closed", "muted")
-            return "missed" if is_late or (claim and claim.overdue and not incident.is_retracted) else "nothing"
-        if not alert.is_audible:
-            return "nothing"
-        if incident.severity == "ticket":
-            return "reports" if incident.trouble and incident.trouble.notifies_each_report else "ticket"
-        return "page" if alert.has_paged else "return" if alert.returns else "nothing"
 
-    def may_ride(self, alert: AlertStatus, paged_at: float) -> bool:
-        """Return whether the page of another alert, at this time, can stand for this one's.
+def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory, faults: FaultBarrier) -> Routings:
+    """Return the destinations of an incident's alerts by the routes."""
+    routed: Routings = {}
+    if tracked.incident.severity == "watch":
+        return routed
+    for service in tracked.alerts:
+        destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, faults)
+        # A removed service has lost its routes, and a page without a route goes to everybody. Its end must not.
+        if _is_removed(tracked.incident, service, inventory):
+            informed = [name for name, record in tracked.records.items() if service in record.told]
+            if informed:
+                destinations = [name for name in destinations if name in informed]
+        for name in destinations:
+            routed.setdefault(name, {})[service] = BY_ROUTE
+    return routed
 
-        It can if this failure began before it, or if grouping has found that it may have. It cannot after a mute.
-        """
-        part = self.parts.get(alert.service)
-        if part is None or alert.reason not in (self.incident.reason, STAYS_DOWN):
-            return False
-        began_at = part.returns.since if part.returns else part.since or 0.0
-        return began_at <= paged_at or not (part.returns or alert.causes)
 
-    def claims(self, routes: Routes, overdue: Sequence[Notification], is_failing: IsFailing, now: float) -> Claims:
-        """Return the claims by route, as the fallback for ``overdue`` messages, and by escalations that are due."""
-        claims = {name: dict(routed) for name, routed in self.routed.items()}
-        for late in overdue:
-            name = routes.aliases[late.destination]
-            riders = self.records.get(name, Record()).open if late.notify == "trigger" else ()
-            owed = claims.setdefault(routes.aliases[routes.fallbacks[name].fallback or name], {})
-            for service in (*late.announces, *(told.service for told in riders)):
-                owed.setdefault(service, Claim("fallback", overdue=name))
-        for step in routes.escalations if self.incident.category not in ("monitoring", "fire_drill") else ():
-            for service in self._unanswered(now - step.after_seconds):
-                is_covered = concerns(step.services, self.incident, self.parts.get(service))
-                for name in step.to if is_covered and is_failing(self.incident, service) else ():
-                    claims.setdefault(routes.aliases[name], {}).setdefault(
-                        service, Claim("escalation", step.after_seconds)
-                    )
-        return claims
+def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
+    if incident.source is Source.JOB:
+        service = incident.services[0]
+    # A configuration in the long form may list no services at all.
+    if service == WHOLE_INCIDENT or not inventory.services:
+        return False
+    return service not in inventory.services
 
-    def _unanswered(self, since: float) -> list[str]:
-        """Return the services whose latest page went out by ``since``, and is not acknowledged."""
-        people = [record for name, record in self.records.items() if name != LOG] or self.records.values()
-        pages = (told for record in people for told in record.open if told.stage == "page" and told.at <= since)
-        return [
-            told.service
-            for told in pages
-            if (alert := self.alerts.get(told.service)) and alert.pages == told.pages and not alert.acknowledged_at
-        ]
+
+def _destinations_of(
+    incident: Incident, part: AffectedService | None, routes: Routes, faults: FaultBarrier
+) -> list[str]:
+    """Return an alert's destinations. If routing fails, they are all that accept its severity."""
+    severity: NotifiedSeverity = "page" if incident.severity == "page" else "ticket"
+    try:
+        destinations = list(routes.destinations_for(incident, severity, part))
+        # An outage that was learned of late is only a ticket, but it goes to those whom it would have paged too.
+        if incident.reason == LEARNED_LATE:
+            destinations += routes.destinations_for(incident, "page", part)
+    except Exception as error:  # noqa: BLE001 -- the barrier reports it
+        faults.handle(f"incident {incident.id}", error)
+        return [routes.aliases[name] for name in routes.accepting(severity)]
+    return destinations
+
+
+# --- Fallbacks and escalations ---
+
+
+def current_routings(
+    tracked: TrackedIncident, routes: Routes, overdue: Sequence[Notification], is_failing: IsFailing, now: float
+) -> Routings:
+    """Return the routed alerts, with the fallbacks for ``overdue`` messages and the escalations that are due.
+
+    If an alert reaches a destination by several ways, the first of these three counts.
+    """
+    routings = {destination: dict(services) for destination, services in tracked.routed.items()}
+    for notification in overdue:
+        _add_fallback(routings, tracked, routes, notification)
+    # Problems of the monitoring and test pages do not wake the next person in line.
+    if tracked.incident.category not in ("monitoring", "fire_drill"):
+        _add_escalations(routings, tracked, routes, is_failing, now)
+    return routings
+
+
+def _add_fallback(routings: Routings, tracked: TrackedIncident, routes: Routes, overdue: Notification) -> None:
+    failing = routes.aliases[overdue.destination]
+    fallback = routes.aliases[routes.fallbacks[failing].fallback or failing]
+    services = list(overdue.announces)
+    # Services that have since come to share the stuck page have no message of their own, and are stuck with it.
+    if overdue.notify == "trigger" and failing in tracked.records:
+        services += [told.service for told in tracked.records[failing].open]
+    _add(routings, fallback, services, Routing("fallback", failing_destination=failing))
+
+
+def _add_escalations(
+    routings: Routings, tracked: TrackedIncident, routes: Routes, is_failing: IsFailing, now: float
+) -> None:
+    incident = tracked.incident
+    for escalation in routes.escalations:
+        for service in _unacknowledged_services(tracked, paged_by=now - escalation.after_seconds):
+            if not concerns(escalation.services, incident, tracked.parts.get(service)):
+                continue
+            # An alert stays open while its recovery is watched. Nobody more is woken for that.
+            if not is_failing(incident, service):
+                continue
+            for name in escalation.to:
+                _add(routings, routes.aliases[name], [service], Routing("escalation", escalation.after_seconds))
+
+
+def _unacknowledged_services(tracked: TrackedIncident, paged_by: float) -> list[str]:
+    """Return the services whose latest page went out by that time, and is not acknowledged."""
+    # The log has every service's page. It starts the wait only where no person was told at all.
+    records = [record for name, record in tracked.records.items() if name != LOG]
+    if not records:
+        records = list(tracked.records.values())
+    services = []
+    for record in records:
+        for told in record.open:
+            alert = tracked.alerts.get(told.service)
+            is_latest_page = alert is not None and told.stage == "page" and told.pages == alert.pages
+            if alert and is_latest_page and told.at <= paged_by and not alert.is_acknowledged:
+                services.append(told.service)
+    return services
+
+
+def _add(routings: Routings, destination: str, services: Iterable[str], routing: Routing) -> None:
+    owed = routings.setdefault(destination, {})
+    for service in services:
+        owed.setdefault(service, routing)

@@ -11,25 +11,29 @@ grouping nor the rate limit.
 from collections import deque
 from collections.abc import Collection, Iterable, Sequence
 from itertools import groupby
+from math import inf
 
 from cfa.delivery.catching_up import condensed
 from cfa.incidents.notification import Notification, PendingNotification
 
 MAX_POLL_SECONDS = 5.0
 MINUTE = 60.0
-BACKOFF_FIRST_SECONDS, MAX_BACKOFF_SECONDS = 0.5, 60.0
+BACKOFF_FIRST_SECONDS = 0.5
+MAX_BACKOFF_SECONDS = 60.0
 MAX_BATCH_SIZE = 100
 """Maximum notifications in one message. The rest go into the next message."""
 
 Batch = tuple[PendingNotification, ...]
-Rows = Sequence[PendingNotification]
+"""The pending notifications that go out in one attempt."""
+Backlog = Sequence[PendingNotification]
 """The pending notifications of one incident, in order."""
 
 
 class Pacer:
     """The grouping and rate limit of one destination, with the times of its recent messages.
 
-    ``can_condense`` is false for one that must get every notification.
+    ``can_batch`` is true for one that people read, which can show several incidents in one message. ``can_condense``
+    is false for a program, which must get every notification.
     """
 
     def __init__(
@@ -40,12 +44,13 @@ class Pacer:
         group_seconds: float = 0.0,
         most_per_minute: int | None = None,
     ) -> None:
-        self._can_batch, self._can_condense = can_batch, can_condense
+        self._can_batch = can_batch
+        self._can_condense = can_condense
         self._group_seconds = group_seconds
         self._max_per_minute = most_per_minute
         self._send_times: deque[float] = deque()
-        self._paged_at = float("-inf")
-        self._last_sent_at = float("-inf")
+        self._paged_at = -inf
+        self._last_sent_at = -inf
         self._drill_id: str | None = None
         """The id of the last fire drill that was sent."""
 
@@ -62,101 +67,138 @@ class Pacer:
         ``busy`` holds the ids of the incidents with a delivery in flight. ``slow`` is the subset that has waited so
         long for a response that other messages should no longer wait for it.
         """
-        free = {name: rows for name, rows in _by_incident(waiting).items() if name not in busy}
-        due = [rows for rows in free.values() if _next_at(rows) <= now]
-        if any(rows[0].attempts and not _has_open_page(rows) for rows in due):  # no other retry overtakes a page's
-            due = [rows for rows in free.values() if _next_at(rows) <= now or _has_open_page(rows)]
-        wait = min((_next_at(rows) - now for rows in free.values() if _next_at(rows) > now), default=MAX_POLL_SECONDS)
-        wait = min(wait, MAX_POLL_SECONDS)
-        due = [rows for rows in due if not rows[0].notification.incident.is_test] or due
+        backlogs = [backlog for name, backlog in _by_incident(waiting).items() if name not in busy]
+        waits_for_retries = [_next_at(backlog) - now for backlog in backlogs if _next_at(backlog) > now]
+        wait = min([MAX_POLL_SECONDS, *waits_for_retries])
+        due = _due_backlogs(backlogs, now)
         if not due:
             return [], wait
-        was_away = self._can_condense and any(pending.attempts for pending in waiting)
-        due.sort(key=lambda rows: (not _has_open_page(rows), rows[-1].notification.is_end, rows[0].number))
+
         quota = self._remaining_quota(now)
         if quota <= 0:
             return [], min(wait, self._send_times[0] + MINUTE - now)
+
+        is_catching_up = self._can_condense and any(pending.attempts for pending in waiting)
         if not self.is_batching:
-            batches: list[Batch] = self._backlogs(due, free.values()) if was_away else [(rows[0],) for rows in due]
+            batches = self._catch_up_batches(due, backlogs) if is_catching_up else [_first_of(each) for each in due]
             return batches[: int(min(quota, len(batches)))], wait
+
+        # One message at a time, so that whatever arrives meanwhile is combined.
         if any(name != self._drill_id and name not in slow for name in busy):
             return [], wait
-        if due[0][0].notification.incident.is_test:
-            return [(due[0][0],)], wait
+        if _is_fire_drill(due[0]):
+            return [_first_of(due[0])], wait
         held_until = self._held_until(due, now)
         if held_until > now:
             return [], min(wait, held_until - now)
-        if not self._group_seconds and len(due) <= quota and not was_away:
-            return [(rows[0],) for rows in due[:1]], 0.0
+        # With only a rate limit, notifications go out singly for as long as the limit has room for all of them.
+        if not self._group_seconds and len(due) <= quota and not is_catching_up:
+            return [_first_of(due[0])], 0.0
         return [_together(due)], wait
 
-    def _backlogs(self, due: Sequence[Rows], free: Iterable[Rows]) -> list[Batch]:
+    def _catch_up_batches(self, due: Sequence[Backlog], backlogs: Sequence[Backlog]) -> list[Batch]:
         """Return a batch for each open incident, and then one for all that have ended, if they can be combined."""
-        ended = [rows for rows in due if self._can_batch and rows[-1].notification.is_end]
-        later = [rows for rows in free if ended and rows[-1].notification.is_end and rows not in ended]
-        single = [_together([rows]) for rows in due if rows not in ended]
-        return [*single, _together([*ended, *later])] if ended else single
+        ended = [backlog for backlog in due if _has_ended(backlog)]
+        if not ended or not self._can_batch:
+            return [_together([backlog]) for backlog in due]
+        still_open = [_together([backlog]) for backlog in due if not _has_ended(backlog)]
+        # Those whose retry is not due yet go along, or the past would trickle in over the next minute.
+        ended += [backlog for backlog in backlogs if _has_ended(backlog) and backlog not in ended]
+        return [*still_open, _together(ended)]
 
     def messages(self, batch: Batch, at: float) -> dict[tuple[int, ...], Notification]:
         """Return the notifications to send for a batch, by the numbers of the rows that each stands for."""
-        if not self._can_condense or (self.is_batching and not any(pending.attempts for pending in batch)):
+        # A digest lists each of its notifications. Only those that piled up after a failure are condensed.
+        is_fresh_digest = self.is_batching and not any(pending.attempts for pending in batch)
+        if is_fresh_digest or not self._can_condense:
             return {(pending.number,): pending.notification for pending in batch}
-        runs = (
-            list(run)
-            for rows in _by_incident(batch).values()
-            for _, run in groupby(rows, key=lambda pending: pending.notification.only)
-        )
-        return {
-            tuple(pending.number for pending in rows): condensed([pending.notification for pending in rows], at)
-            for rows in runs
-        }
+        messages = {}
+        for backlog in _by_incident(batch).values():
+            # Rows that are left for different recipients cannot become one message.
+            for _, group in groupby(backlog, key=lambda pending: pending.notification.only):
+                rows = list(group)
+                numbers = tuple(pending.number for pending in rows)
+                messages[numbers] = condensed([pending.notification for pending in rows], at)
+        return messages
 
     def resume(self, sent_at: float, paged_at: float) -> None:
         """Go on from the last message and the last page of an earlier run, so that a reload shortens no grouping."""
-        self._last_sent_at, self._paged_at = max(self._last_sent_at, sent_at), max(self._paged_at, paged_at)
+        self._last_sent_at = max(self._last_sent_at, sent_at)
+        self._paged_at = max(self._paged_at, paged_at)
 
     def record_sent(self, batch: Batch, now: float) -> None:
         """Record that a message is being sent."""
-        if batch[0].notification.incident.is_test:
+        if _is_fire_drill(batch):
             self._drill_id = batch[0].notification.incident.id
             return
-        if all(pending.notification.only for pending in batch):  # a retry to some must not hold back the others
+        # Retries to one broken recipient must not hold back the messages to the others.
+        for_everybody = [pending for pending in batch if _is_for_everybody(pending)]
+        if not for_everybody:
             return
         self._send_times.append(now)
         self._last_sent_at = now
-        if any(_is_page(pending) and not pending.notification.only for pending in batch):
+        if _has_page(for_everybody):
             self._paged_at = now
 
     def _remaining_quota(self, now: float) -> float:
         """Return how many more messages the limit per minute allows now."""
         if self._max_per_minute is None:
-            return float("inf")
+            return inf
         while self._send_times and self._send_times[0] <= now - MINUTE:
             self._send_times.popleft()
         return self._max_per_minute - len(self._send_times)
 
-    def _held_until(self, due: Sequence[Rows], now: float) -> float:
+    def _held_until(self, due: Sequence[Backlog], now: float) -> float:
         """Return the time until which grouping holds the due notifications back.
 
         A new page waits ``group_seconds`` after the last page. Anything else waits that long after the last message.
         """
         if not self._group_seconds:
             return now
-        pages = any(_is_page(pending) for rows in due for pending in rows)
-        return (self._paged_at if pages else self._last_sent_at) + self._group_seconds
+        if any(_has_page(backlog) for backlog in due):
+            return self._paged_at + self._group_seconds
+        return self._last_sent_at + self._group_seconds
 
 
-def _next_at(rows: Rows) -> float:
+def _due_backlogs(backlogs: Sequence[Backlog], now: float) -> list[Backlog]:
+    """Return the backlogs to send now: those with an open page first, and those of ended incidents last."""
+    due = [backlog for backlog in backlogs if _next_at(backlog) <= now]
+    # If the destination is back, the retry of a lesser message must not overtake a page that is still backing off.
+    is_lesser_retry_due = any(backlog[0].attempts and not _has_open_page(backlog) for backlog in due)
+    if is_lesser_retry_due:
+        due = [backlog for backlog in backlogs if _next_at(backlog) <= now or _has_open_page(backlog)]
+    real = [backlog for backlog in due if not _is_fire_drill(backlog)]
+    return sorted(
+        real or due, key=lambda backlog: (not _has_open_page(backlog), _has_ended(backlog), backlog[0].number)
+    )
+
+
+def _next_at(backlog: Backlog) -> float:
     """Return when an incident is due. News for all recipients does not wait for a retry to some of them."""
-    return min(rows[0].next_at, next((each for each in rows if not each.notification.only), rows[0]).next_at)
+    for pending in backlog:
+        if _is_for_everybody(pending):
+            return min(backlog[0].next_at, pending.next_at)
+    return backlog[0].next_at
 
 
-def _is_page(pending: PendingNotification) -> bool:
-    return pending.notification.notify == "trigger"
+def _is_for_everybody(pending: PendingNotification) -> bool:
+    return not pending.notification.only
 
 
-def _has_open_page(rows: Rows) -> bool:
-    return any(map(_is_page, rows)) and not rows[-1].notification.is_end
+def _is_fire_drill(backlog: Backlog) -> bool:
+    return backlog[0].notification.incident.is_test
+
+
+def _has_ended(backlog: Backlog) -> bool:
+    return backlog[-1].notification.is_end
+
+
+def _has_page(rows: Iterable[PendingNotification]) -> bool:
+    return any(pending.notification.notify == "trigger" for pending in rows)
+
+
+def _has_open_page(backlog: Backlog) -> bool:
+    return _has_page(backlog) and not _has_ended(backlog)
 
 
 def _by_incident(waiting: Iterable[PendingNotification]) -> dict[str, list[PendingNotification]]:
@@ -166,10 +208,15 @@ def _by_incident(waiting: Iterable[PendingNotification]) -> dict[str, list[Pendi
     return by_incident
 
 
-def _together(incidents: Sequence[Rows]) -> Batch:
+def _first_of(backlog: Backlog) -> Batch:
+    return (backlog[0],)
+
+
+def _together(backlogs: Sequence[Backlog]) -> Batch:
     """Return the rows for one attempt. Those that wait for a broken recipient take no room from the rest."""
-    rows = [pending for each in incidents for pending in each]
-    surplus = {pending.number for pending in [each for each in rows if not each.notification.only][MAX_BATCH_SIZE:]}
+    rows = [pending for backlog in backlogs for pending in backlog]
+    for_everybody = [pending for pending in rows if _is_for_everybody(pending)]
+    surplus = {pending.number for pending in for_everybody[MAX_BATCH_SIZE:]}
     return tuple(pending for pending in rows if pending.number not in surplus)
 
 

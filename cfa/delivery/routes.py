@@ -16,9 +16,12 @@ from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 from fivenines_core.wire.troubles import TroubleKind
 
 _TROUBLES_THAT_CAN_WAIT = (
-    TroubleKind.DISK_NEARLY_FULL, TroubleKind.BACKUP_FAILED, TroubleKind.ENGINE_NAME_TAKEN, TroubleKind.RELOAD_REJECTED
-)  # fmt: skip
-"""The others may hide an outage, or report an event whose ticket closes by itself."""
+    TroubleKind.DISK_NEARLY_FULL,
+    TroubleKind.BACKUP_FAILED,
+    TroubleKind.ENGINE_NAME_TAKEN,
+    TroubleKind.RELOAD_REJECTED,
+)
+"""The troubles whose tickets keep to ``ticket_hours``. The others may hide an outage, or close before the morning."""
 
 
 class Routes:
@@ -39,20 +42,30 @@ class Routes:
         routes: Sequence[Route] = (),
         escalations: Sequence[Escalation] = (),
     ) -> None:
-        self._configured, self._routes, self.escalations = configured, routes, escalations
-        self.addresses = {name: each.address for name, each in configured.items()}
-        self._by_address = {address: name for name, address in reversed(self.addresses.items())}
-        self.aliases = {name: self._by_address[address] for name, address in self.addresses.items()}
+        self._configured = configured
+        self._routes = routes
+        self.escalations = escalations
+        self.addresses = {name: settings.address for name, settings in configured.items()}
+        self.pagers = {name for name, settings in configured.items() if settings.traits.reader == "pager"}
+
+        self._first_name_by_address: dict[str, str] = {}
+        self.aliases: dict[str, str] = {}
         """Maps each name to the one under which its address is notified."""
-        self.pagers = {name for name, each in configured.items() if each.traits.reader == "pager"}
-        self.fallbacks = {
-            self.aliases[name]: each for name, each in reversed(list(configured.items())) if each.fallback
-        }
+        self.fallbacks: dict[str, Destination] = {}
         """The settings that give a destination its fallback."""
-        self._with_hours = {self.aliases[name] for each in routes if each.ticket_hours for name in each.to} - {LOG_NAME}
-        routed = {name for route in routes for name in route.to}
-        self._in_reserve = {name for step in escalations for name in step.to} - routed
-        self._off_duty = {name for name, each in configured.items() if each.team} - routed - {LOG_NAME}
+        for name, settings in configured.items():
+            first_name = self._first_name_by_address.setdefault(settings.address, name)
+            self.aliases[name] = first_name
+            if settings.fallback:
+                self.fallbacks.setdefault(first_name, settings)
+
+        named_by_routes = {name for route in routes for name in route.to}
+        named_by_escalations = {name for escalation in escalations for name in escalation.to}
+        of_teams = {name for name, settings in configured.items() if settings.team}
+        with_hours = {self.aliases[name] for route in routes if route.ticket_hours for name in route.to}
+        self._only_for_escalations = named_by_escalations - named_by_routes
+        self._of_teams_without_route = of_teams - named_by_routes - {LOG_NAME}
+        self._with_ticket_hours = with_hours - {LOG_NAME}
 
     @classmethod
     def from_config(
@@ -73,60 +86,110 @@ class Routes:
 
     def name_for(self, name: str, address: str) -> str | None:
         """Return the destination that has a message which went to this name and ``address``, if that is known."""
-        is_same = not address or self.addresses.get(name, "").endswith(address.partition("/")[2])
-        return self._by_address.get(address) or (self.aliases.get(name) if is_same else None)
+        if address in self._first_name_by_address:
+            return self._first_name_by_address[address]
+        # A message without an address is still waiting, and goes to whatever its name stands for now.
+        if not address:
+            return self.aliases.get(name)
+        # The second digest of an address stays the same if the destination's files have moved, as in a restore.
+        _, _, digest = address.partition("/")
+        if self.addresses.get(name, "").endswith(digest):
+            return self.aliases.get(name)
+        return None
 
     def destinations_for(
         self, incident: Incident, severity: NotifiedSeverity, part: AffectedService | None = None
     ) -> tuple[str, ...]:
         """Return the destinations of one service's ``part``, or of a whole incident, in the configured order."""
-        is_blind = incident.finding == "monitoring_blind"
-        names = list(self._configured) if is_blind else self.accepting(severity)
-        on_duty = [name for name in names if name not in self._off_duty]
-        names = on_duty if severity == "ticket" or set(on_duty) - {LOG_NAME} else names
-        if self._routes and not is_blind:
-            matching = [route for route in self._routes if _matches(route, incident, severity, part)]
+        if incident.finding == "monitoring_blind":
+            names = self._without_idle_teams(list(self._configured), severity)
+        else:
+            names = self._without_idle_teams(self.accepting(severity), severity)
+            names = self._chosen_by_routes(names, incident, severity, part)
+        destinations = list(dict.fromkeys(self.aliases[name] for name in names))
+        # The news that a destination is broken cannot reach that destination.
+        if incident.is_about_delivery:
+            broken = self.aliases.get(incident.scope["destination"])
+            destinations = [name for name in destinations if name != broken]
+        return tuple(destinations)
+
+    def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
+        """Leave out the teams that no route names, unless a page would then reach nothing but the log."""
+        others = [name for name in names if name not in self._of_teams_without_route]
+        reaches_somebody = any(name != LOG_NAME for name in others)
+        return others if reaches_somebody or severity == "ticket" else names
+
+    def _chosen_by_routes(
+        self, names: list[str], incident: Incident, severity: NotifiedSeverity, part: AffectedService | None
+    ) -> list[str]:
+        if not self._routes:
+            return names
+        matching = [route for route in self._routes if _matches(route, incident, severity, part)]
+        if matching or severity == "ticket":
             chosen = {name for route in matching for name in route.to}
-            if not matching and severity == "page":
-                chosen = set(names) - self._in_reserve - {LOG_NAME} or set(names)
-            names = [name for name in names if name in chosen or name == LOG_NAME]
-        broken = self.aliases.get(incident.scope["destination"]) if incident.is_about_delivery else None
-        return tuple(dict.fromkeys(self.aliases[name] for name in names if self.aliases[name] != broken))
+        else:
+            # A page without a route must not be lost. The next people in line get it at once only if nobody else does.
+            first_in_line = set(names) - self._only_for_escalations - {LOG_NAME}
+            chosen = first_in_line or set(names)
+        return [name for name in names if name in chosen or name == LOG_NAME]
 
     def ticket_hours(self, name: str, incident: Incident, part: AffectedService | None) -> list[str]:
         """Return the hours of each route that takes a ticket to a destination, or none if it must not wait."""
-        is_urgent = incident.finding == "monitoring_blind" or incident.trouble not in (None, *_TROUBLES_THAT_CAN_WAIT)
-        if is_urgent or incident.reason == LEARNED_LATE or name not in self._with_hours:
+        if name not in self._with_ticket_hours or not _can_wait(incident):
             return []
-        own = {alias for alias in self.accepting("ticket") if self.aliases[alias] == name}
-        routes = (route for route in self._routes if own.intersection(route.to))
-        hours = [route.ticket_hours or "" for route in routes if _matches(route, incident, "ticket", part)]
-        return hours if all(hours) else []
+        own_names = {each for each in self.accepting("ticket") if self.aliases[each] == name}
+        hours = []
+        for route in self._routes:
+            if own_names.isdisjoint(route.to) or not _matches(route, incident, "ticket", part):
+                continue
+            if not route.ticket_hours:
+                return []  # this route delivers it at any time
+            hours.append(route.ticket_hours)
+        return hours
 
     def accepting(self, severity: NotifiedSeverity) -> list[str]:
         """Return all names of the destinations that accept a severity."""
         return [name for name, each in self._configured.items() if severity in each.accepted_severities]
 
 
+def _can_wait(incident: Incident) -> bool:
+    """Return whether a ticket may wait for a team's hours."""
+    if incident.finding == "monitoring_blind":
+        return False
+    # An outage that was learned of late is closed already. It is announced at once, or never.
+    if incident.reason == LEARNED_LATE:
+        return False
+    return incident.trouble is None or incident.trouble in _TROUBLES_THAT_CAN_WAIT
+
+
 def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, part: AffectedService | None) -> bool:
     if route.severities and severity not in route.severities:
         return False
-    category = "availability" if incident.is_test else incident.category  # route a fire drill like a real page
+    # A fire drill tests the way of a real page, so it is routed like one.
+    category = "availability" if incident.is_test else incident.category
     if route.categories and category not in route.categories:
         return False
     scope = _scope(incident, part)
     for key, values in route.scope.items():
-        if key not in scope or ("*" not in values and scope[key] not in values):
+        if key not in scope:
+            return False
+        if "*" not in values and scope[key] not in values:
             return False
     return concerns(route.tables, incident, part)
 
 
 def concerns(names: Sequence[str], incident: Incident, part: AffectedService | None) -> bool:
     """Return whether a ``part``, or else the whole incident, is about one of these services or tables, if any."""
-    tables = {_scope(incident, part).get("table", ""), *(() if part else incident.blast_radius.tables)}
+    if not names:
+        return True
+    tables = {_scope(incident, part).get("table", "")}
+    if part is None:
+        tables.update(incident.blast_radius.tables)
     services = {owner_of(table) for table in tables}  # the table shop/checkout belongs to the service shop
-    return not names or not (tables | services).isdisjoint(names)
+    return any(name in tables or name in services for name in names)
 
 
 def _scope(incident: Incident, part: AffectedService | None) -> dict[str, str]:
-    return with_table_alias({"service": part.service, **part.scope} if part else incident.scope)
+    if part:
+        return with_table_alias({"service": part.service, **part.scope})
+    return with_table_alias(incident.scope)

@@ -7,10 +7,12 @@ takes to reach a person.
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable
+from math import ceil
 
 BUCKETS_SECONDS = (0.5, 1.0, 2.0, 3.0, 5.0, 8.0, 13.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1800.0)
 FIRST = "first"
 """The ``destination`` label of the histogram that counts only each incident's earliest delivery."""
+MAX_REMEMBERED_INCIDENTS = 1000
 
 
 class TimeToPage:
@@ -20,6 +22,7 @@ class TimeToPage:
         self._counts: dict[str, Counter[int]] = {}
         self._sums: dict[str, float] = {}
         self._paged: dict[str, None] = {}
+        """The latest incidents whose earliest delivery has been counted, the oldest first."""
 
     def observe(self, destination: str, incident: str, seconds: float, *, first: bool) -> None:
         """Record a delivered page.
@@ -31,7 +34,7 @@ class TimeToPage:
         if first and incident not in self._paged:
             self._paged[incident] = None
             self._add(FIRST, seconds)
-            while len(self._paged) > 1000:
+            while len(self._paged) > MAX_REMEMBERED_INCIDENTS:
                 del self._paged[next(iter(self._paged))]
 
     def _add(self, name: str, seconds: float) -> None:
@@ -40,10 +43,12 @@ class TimeToPage:
 
     def histograms(self) -> dict[str, tuple[list[tuple[str, float]], float]]:
         """Return each destination's cumulative buckets, in Prometheus' form, and their sum."""
+        edges = [*(f"{seconds:g}" for seconds in BUCKETS_SECONDS), "+Inf"]
         histograms: dict[str, tuple[list[tuple[str, float]], float]] = {}
         for name, counts in self._counts.items():
-            total, buckets = 0, []
-            for index, edge in enumerate((*(f"{edge:g}" for edge in BUCKETS_SECONDS), "+Inf")):
+            total = 0
+            buckets = []
+            for index, edge in enumerate(edges):
                 total += counts[index]
                 buckets.append((edge, float(total)))
             histograms[name] = buckets, self._sums[name]
@@ -57,6 +62,7 @@ def summary(seconds: Iterable[float]) -> dict[str, float | int | None]:
         return {"pages": 0, "p50_seconds": None, "p95_seconds": None, "most_seconds": None}
 
     def rank(fraction: float) -> float:
-        return round(ordered[max(0, -int(-fraction * len(ordered) // 1) - 1)], 3)
+        position = ceil(fraction * len(ordered))
+        return round(ordered[position - 1], 3)
 
     return {"pages": len(ordered), "p50_seconds": rank(0.5), "p95_seconds": rank(0.95), "most_seconds": rank(1.0)}

@@ -30,19 +30,20 @@ class BackgroundTasks(Collector):
     """Supervisor of named tasks, and Prometheus collector of ``cfa_task_failures_total`` and ``cfa_task_ill``."""
 
     def __init__(self, clock: Callable[[], float] = time.time, sleep: Sleep = asyncio.sleep) -> None:
-        self._clock, self._sleep = clock, sleep
+        self._clock = clock
+        self._sleep = sleep
         self.tasks: dict[str, TaskStatus] = {}
 
     async def supervise(self, name: str, work: Work) -> None:
         """Run ``work`` until it returns or is cancelled, restarting it with a growing delay whenever it raises."""
-        task = self.tasks[name] = TaskStatus(name=name, began_at=self._clock())
+        self.tasks[name] = TaskStatus(name=name, began_at=self._clock())
         while True:
             try:
                 await work()
             except Exception as error:
-                task = self.tasks[name] = task.with_failure(_describe_error(error), self._clock())
-                wait = task.began_at - self._clock()
-                logger.exception("%s failed and begins again in %.0f s", name, wait)
+                self.tasks[name] = self.tasks[name].with_failure(_describe_error(error), self._clock())
+                wait = self.tasks[name].began_at - self._clock()
+                logger.exception("%s failed and restarts in %.0f s", name, wait)
                 await self._sleep(wait)
             else:
                 return
@@ -52,6 +53,7 @@ class BackgroundTasks(Collector):
         while True:
             now = self._clock()
             has_failures = any(task.is_unhealthy(now) for task in self.tasks.values())
+            # Recently closed tickets count too, so that one that an operator resolved is not opened again.
             since = now - HEALTHY_AFTER_SECONDS if has_failures else None
             await committer.decide(partial(evaluate, self.tasks, now=now), since=since)
             await self._sleep(POLL_SECONDS)

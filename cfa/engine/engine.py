@@ -5,17 +5,14 @@ evaluates and commits in order, so a snapshot of the evaluator always matches it
 notification to be delivered. Entries that cause no event are committed only with the next snapshot.
 
 After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
-deterministic, so it finds the same incidents. Their events are already stored, and are dropped until it has caught up.
-
-The counter pipeline (:mod:`cfa.bulk`) is an optional second loop that evaluates per-table request counters.
-It has its own incidents, but shares the database and the journal of operator actions with this loop.
+deterministic, so it finds the same incidents (:mod:`cfa.engine.replay`).
 """
 
 import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any, Self
@@ -28,10 +25,14 @@ from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.checks.record import MEMORY_SECONDS
 from cfa.detectors.jobs.state import JobState
+from cfa.engine.collector_clock import CollectorClock
+from cfa.engine.counter_pipeline import CounterPipelinePort
 from cfa.engine.evaluator import Evaluator
-from cfa.engine.operator_actions import ActionQueue, ActionResult
+from cfa.engine.feed_status import FeedStatus
+from cfa.engine.operator_actions import CATCHING_UP, ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, differences, responding_cells
+from cfa.engine.replay import Replay
 from cfa.engine.snapshot_schedule import SnapshotSchedule
 from cfa.feeds.port import Feed, FeedGap, FeedUnavailable, JournaledFeed
 from cfa.incidents.actions import (
@@ -47,6 +48,7 @@ from cfa.state.database import Commit, Snapshot, StateStore
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.troubles import TroubleKind
 
@@ -85,43 +87,55 @@ class Engine:
     ) -> None:
         self.config = config
         self.evaluator = evaluator
-        self.cursor = 0
-        self.responding_cells: set[Cell] = set()
-        """The combinations of zone, endpoint, operation and connection type that have responded to a probe."""
-        self.last_entry_at: float | None = None
-        """Monotonic time of the last entry; None before the first entry of this process run."""
-        self._feed_error: str | None = None
-        self._feed_since: float | None = None
-        self.feed_gaps = self.entries_evaluated = self._repairs = 0
-        self.step_seconds = 0.0
-        self.counter_incidents: Callable[[], list[Incident]] = list
-        """Callback that returns the open incidents of the counter pipeline, which commits to the same database."""
-        self.is_counter_quiet: Callable[[Incident], bool] = lambda _: False
-        """Callback that returns whether one of those is recovering."""
-        self.on_action: Callable[[], Awaitable[None]] | None = None
-        """Callback that notifies the counter pipeline of a new record in the journal of operator actions."""
+        self.committer = Committer(store, planner, clock, monotonic)
+        self.counter_pipeline: CounterPipelinePort | None = None
+        """Set after the start, if bulk counters are configured."""
         self._store = store
-        self._feed = feed
-        self._actions = ActionQueue(evaluator)
-        self.pings = PingQueue(evaluator, self._actions.queued, clock)
-        self._merged_feed = feed if isinstance(feed, JournaledFeed) else None
         self._clock = clock
         self._monotonic = monotonic
-        self.committer = Committer(store, planner, clock, monotonic)
-        planner.faults, planner.is_failing, planner.refresh = evaluator.faults, self._is_failing, self._with_figures
-        self._received_at = 0.0
-        self._clock_anchor = (clock(), monotonic())
         self._started_at = monotonic()
-        self._snapshots = SnapshotSchedule(SNAPSHOT_SECONDS, monotonic())
-        self._has_step_failed = False
+        self._collector_clock = CollectorClock(clock(), monotonic)
+
+        # The feed, and the position in it.
+        self._feed = feed
+        self._merged_feed = feed if isinstance(feed, JournaledFeed) else None
+        self._feed_status = FeedStatus()
+        self._replay = Replay()
+        self.cursor = 0
+        self._received_at = NEVER
+        """The collector's time of the entry at the cursor."""
+        self.last_entry_at: float | None = None
+        """Monotonic time of the last entry; None before the first entry of this process run."""
         self.missed_entries = asyncio.Event()
         """Set when the statistics may lack results that are no longer in the feed."""
-        self._has_caught_up = self._is_restored = False
-        self._committed_cursor, self._committed_at = 0, 0.0
-        """The entry that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
-        self._figures: tuple[float, dict[str, Incident]] = (-TICK_SECONDS, {})
+        self.responding_cells: set[Cell] = set()
+        """The combinations of zone, endpoint, operation and connection type that have responded to a probe."""
+
+        # The inputs that do not come from the feed.
+        self._actions = ActionQueue(evaluator)
+        self.pings = PingQueue(evaluator, self._actions.queued, clock)
+
+        # Saving.
+        self._snapshots = SnapshotSchedule(SNAPSHOT_SECONDS, monotonic())
         self._uncommitted = False
         """True while the evaluator has events that are not stored yet. A snapshot taken then would lose them."""
+        self._repairs_seen = 0
+        """How often the database had been repaired when the engine last looked."""
+
+        # For the metrics and the heartbeat.
+        self.feed_gaps = 0
+        self.entries_evaluated = 0
+        self.step_seconds = 0.0
+        self._has_step_failed = False
+
+        # The planner asks the detectors for what an incident does not say.
+        self._current_incidents: dict[str, Incident] = {}
+        self._current_incidents_at = -TICK_SECONDS
+        planner.faults = evaluator.faults
+        planner.is_failing = self._is_failing
+        planner.refresh = self._with_figures
+
+    # --- Starting ---
 
     @classmethod
     async def open(
@@ -134,7 +148,8 @@ class Engine:
         **clocks: Callable[[], float],
     ) -> Self:
         """Restore the engine from its newest readable snapshot, or create a new one if there is none."""
-        snapshots, planner = await store.run(store.snapshots), Planner(routes, config.region, config.inventory)
+        planner = Planner(routes, config.region, config.inventory)
+        snapshots = await store.run(store.snapshots)
         for snapshot in snapshots:
             try:
                 evaluator = factory.restore(config, snapshot.judgement)
@@ -143,44 +158,55 @@ class Engine:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
                 continue
             engine = cls(config, store, feed, evaluator, planner, **clocks)
-            engine.cursor, engine._received_at, engine.responding_cells = (
-                snapshot.cursor,
-                snapshot.received_at,
-                cells,
-            )
-            engine._clock_anchor = (max(engine._clock_anchor[0], snapshot.received_at), engine._clock_anchor[1])
+            engine._continue_from(snapshot, cells)
             break
         else:
             if snapshots:
-                TROUBLES.report(
-                    TroubleKind.STATE_LOST, "alarm engine", "no snapshot is readable; open incidents begin again"
-                )
+                detail = "no snapshot is readable; open incidents begin again"
+                TROUBLES.report(TroubleKind.STATE_LOST, "alarm engine", detail)
             engine = cls(config, store, feed, factory(config), planner, **clocks)
             engine.missed_entries.set()
-        engine.evaluator.started_at = engine._clock()
-        engine.evaluator.jobs.load_newer(await store.run(store.job_states, config.jobs))
-        engine._committed_cursor = await store.run(store.committed_cursor)
-        engine._committed_at = await store.run(store.meta, "received_at")
-        engine.evaluator.checks.recorder.load(await store.run(store.outages, engine._received_at - MEMORY_SECONDS))
-        engine._is_restored = bool(await store.run(store.meta, "restore_unseen"))
-        for job in engine.evaluator.jobs.jobs.values() if engine._is_restored else ():
-            job.state.runs.record_restore()
-        if engine._merged_feed is not None:
-            engine._merged_feed.on_missed_entries = engine.missed_entries.set
-            engine._merged_feed.resume(engine.cursor, engine._received_at)
-        engine._actions.load_for_replay(await store.run(store.actions_after, engine.evaluator.triage.applied))
+        await engine._load_stored_state()
         return engine
+
+    def _continue_from(self, snapshot: Snapshot, cells: set[Cell]) -> None:
+        self.cursor = snapshot.cursor
+        self._received_at = snapshot.received_at
+        self.responding_cells = cells
+        # The collector's clock may be ahead of this machine's, and the engine's time must not go backwards.
+        self._collector_clock.set(max(self._clock(), snapshot.received_at))
+
+    async def _load_stored_state(self) -> None:
+        """Load what the database has besides the snapshot, or has in a newer version."""
+        store = self._store
+        evaluator = self.evaluator
+        evaluator.started_at = self._clock()
+        evaluator.jobs.load_newer(await store.run(store.job_states, self.config.jobs))
+        self._replay = Replay(
+            committed_cursor=await store.run(store.committed_cursor),
+            committed_at=await store.run(store.meta, "received_at"),
+            is_from_backup=bool(await store.run(store.meta, "restore_unseen")),
+        )
+        evaluator.checks.recorder.load(await store.run(store.outages, self._received_at - MEMORY_SECONDS))
+        if self._replay.is_from_backup:
+            for job in evaluator.jobs.jobs.values():
+                job.state.runs.record_restore()
+        if self._merged_feed is not None:
+            self._merged_feed.on_missed_entries = self.missed_entries.set
+            self._merged_feed.resume(self.cursor, self._received_at)
+        self._actions.load_for_replay(await store.run(store.actions_after, evaluator.triage.applied))
+
+    # --- For the API and the background tasks ---
 
     def now(self) -> float:
         """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
-        at, mono = self._clock_anchor
-        return at + self._monotonic() - mono
+        return self._collector_clock.now()
 
     async def act(self, action: OperatorAction) -> ActionResult:
         """Apply an operator's action and return once it is durable, or return the reason for rejecting it."""
         result = await self._actions.submit(action)
-        if isinstance(result, RecordedAction) and self.on_action is not None:
-            await self.on_action()
+        if isinstance(result, RecordedAction) and self.counter_pipeline is not None:
+            await self.counter_pipeline.apply_actions()
         return result
 
     async def wait_for_snapshot(self) -> None:
@@ -189,6 +215,10 @@ class Engine:
         while self._snapshots.has_changes or self._uncommitted:
             await asyncio.sleep(TICK_SECONDS / 3)
 
+    def counter_incidents(self) -> list[Incident]:
+        """Return the open incidents of the counter pipeline, if there is one."""
+        return [] if self.counter_pipeline is None else self.counter_pipeline.open_incidents()
+
     def can_save(self) -> bool:
         """Return False while commits fail even in memory. Nobody can be paged in that state."""
         return self.committer.error is None
@@ -196,15 +226,14 @@ class Engine:
     @property
     def feed_error(self) -> str | None:
         """The error that stops evaluation, from the local disk or from the collector; None if there is none."""
-        return self.committer.error or self._feed_error
+        return self.committer.error or self._feed_status.error
 
     @property
     def feeds(self) -> list[FeedState]:
         """The connection state of each configured collector."""
         if self._merged_feed is not None:
             return self._merged_feed.states()
-        error = self._feed_error if self._feed_since is not None else "not asked yet"
-        return [FeedState(url=self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
+        return [self._feed_status.state(self.config.feed_urls[0])]
 
     @property
     def seconds_since_last_entry(self) -> float | None:
@@ -216,70 +245,164 @@ class Engine:
         """True if a feed entry has arrived within ``RECEIVING_SECONDS``, or if only pings are expected and accepted."""
         if not self.config.inventory.expects_results:
             return self.pings.is_listening
-        return self.last_entry_at is not None and self._monotonic() - self.last_entry_at <= RECEIVING_SECONDS
+        age = self.seconds_since_last_entry
+        return age is not None and age <= RECEIVING_SECONDS
 
     @property
     def is_evaluating(self) -> bool:
         """True if entries arrive, and the latest did not fail as a whole."""
         return self.is_receiving and not self._has_step_failed
 
+    # --- The loop ---
+
     async def run(self) -> None:
         """Run until cancelled, and save a final snapshot on exit."""
-        failures = 0
         try:
-            self._actions.replay(self.cursor + 1)
+            self._actions.replay(before=self.cursor + 1)
             await self._step_jobs()
             while True:
-                try:
-                    entries = await self._read()
-                except FeedGap as gap:
-                    await self._start_at(gap.oldest)
-                    await self._back_off(0.1)
-                except FeedUnavailable as error:
-                    failures += 1
-                    self._mark_feed_unavailable(error, failures)
-                    await self._back_off(min(MAX_BACKOFF_SECONDS, 0.25 * 2.0 ** min(failures, 8)))
-                else:
-                    failures = 0
-                    self._mark_feed_available()
-                    await self._evaluate_batch(entries)
+                await self._read_and_evaluate()
         finally:
-            if not self._uncommitted:  # otherwise the next run evaluates the same entries again
+            # With uncommitted events there is no snapshot, so that the next run evaluates their entries again.
+            if not self._uncommitted:
                 with contextlib.suppress(Exception):
                     await asyncio.shield(self._save([], snapshot=True))
+
+    async def _read_and_evaluate(self) -> None:
+        try:
+            entries = await self._read()
+        except FeedGap as gap:
+            await self._skip_to(gap.oldest)
+            await self._back_off(0.1)
+        except FeedUnavailable as error:
+            self._feed_status.record_failure(error, self._clock())
+            doublings = min(self._feed_status.failures, 8)
+            await self._back_off(min(MAX_BACKOFF_SECONDS, 0.25 * 2.0**doublings))
+        else:
+            self._feed_status.record_success(self._clock())
+            if entries:
+                await self._evaluate_batch(entries)
 
     async def _read(self) -> list[FeedEntry]:
         """Return the next entries, ticking the evaluator every second while waiting for them."""
         # With only jobs, no entry ends the first wait, and until it ends the collector is not known to work.
-        wait = WAIT_SECONDS if self._feed_since is not None or self.config.inventory.expects_results else 0.0
-        read_task = asyncio.ensure_future(self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=wait))
+        may_wait = self._feed_status.is_known or self.config.inventory.expects_results
+        wait_seconds = WAIT_SECONDS if may_wait else 0.0
+        reading = asyncio.ensure_future(self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=wait_seconds))
         try:
-            while not await self._wait_for_entries(read_task, TICK_SECONDS):
+            while True:
+                await self._wait_and_serve(TICK_SECONDS, reading)
+                if reading.done():
+                    return reading.result()
                 await self._tick()
-            return read_task.result()
         finally:
-            read_task.cancel()
-
-    async def _wait_for_entries(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
-        """Wait up to ``seconds`` for entries, applying actions and pings. Return whether the entries arrived."""
-        action_queued = asyncio.ensure_future(self._actions.queued.wait())
-        try:
-            futures: set[asyncio.Future[Any]] = {action_queued} if reading is None else {action_queued, reading}
-            await asyncio.wait(futures, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            action_queued.cancel()
-        if self._actions.queued.is_set():
-            await self._apply_queued_actions()
-        await self._step_jobs()
-        if self._repairs < self._store.repairs:
-            await self._restore_lost_rows()
-        return reading is not None and reading.done()
+            reading.cancel()
 
     async def _back_off(self, seconds: float) -> None:
         end = self._monotonic() + seconds
         while (left := end - self._monotonic()) > 0:
-            await self._wait_for_entries(None, min(TICK_SECONDS, left))
+            await self._wait_and_serve(min(TICK_SECONDS, left))
             await self._tick()
+
+    async def _wait_and_serve(self, seconds: float, *reads: asyncio.Future[Any]) -> None:
+        """Wait up to ``seconds`` for a read, an action or a ping. Then do all the work that needs no feed."""
+        queued = asyncio.ensure_future(self._actions.queued.wait())
+        try:
+            await asyncio.wait({queued, *reads}, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            queued.cancel()
+        if self._actions.queued.is_set():
+            await self._apply_queued_actions()
+        await self._step_jobs()
+        if self._repairs_seen < self._store.repairs:
+            await self._restore_lost_rows()
+
+    async def _tick(self) -> None:
+        """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
+        # The canaries would look silent for as long as the engine was away, although their results are about to come.
+        is_starting = self.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
+        if is_starting and self.cursor > 0:
+            return
+        self._uncommitted = True
+        events = self.evaluator.faults.run("timers", self.evaluator.tick, self.now())
+        if events or self._snapshot_due():
+            await self._save(events, snapshot=True)
+        self._uncommitted = False
+
+    # --- Entries of the feed ---
+
+    async def _evaluate_batch(self, entries: list[FeedEntry]) -> None:
+        self._uncommitted = True
+        events = await self._step_all(entries)
+        if events:
+            self._snapshots.has_changes = True
+        is_snapshot_due = self._snapshot_due()
+        if events or is_snapshot_due:
+            await self._save(events, snapshot=is_snapshot_due)
+        self._uncommitted = False
+        if not self._replay.is_behind(self.cursor):
+            await self._finish_catching_up()
+
+    async def _step_all(self, entries: list[FeedEntry]) -> list[IncidentEvent]:
+        """Evaluate the entries, and return the events that no earlier run has committed."""
+        new_events: list[IncidentEvent] = []
+        yielded_at = self._monotonic()
+        for entry in entries:
+            began = self._monotonic()
+            self._actions.replay(before=entry.cursor)
+            events = self._step(entry)
+            if self._replay.is_new(entry, self.cursor):
+                new_events += events
+            self.step_seconds += self._monotonic() - began
+            self._record_entry(entry)
+            if self._monotonic() - yielded_at > YIELD_SECONDS:
+                await asyncio.sleep(0)
+                yielded_at = self._monotonic()
+        # The actions that followed the last entry are replayed now, because no further entry may come.
+        self._actions.replay(before=self.cursor + 1)
+        return new_events
+
+    def _step(self, entry: FeedEntry) -> list[IncidentEvent]:
+        try:
+            events = self.evaluator.step(entry)
+        except Exception as error:  # noqa: BLE001 -- a restart would only replay the same entry
+            self._has_step_failed = True
+            self.evaluator.faults.handle("all services", error)
+            return []
+        self._has_step_failed = False
+        return events
+
+    def _record_entry(self, entry: FeedEntry) -> None:
+        received_at = feed_time(self._received_at, entry.received_at)
+        if received_at < self._received_at:
+            logger.warning("the collector's clock was set back by %.0f s", self._received_at - received_at)
+        self.cursor = entry.cursor
+        self._received_at = received_at
+        self._collector_clock.set(received_at)
+        self.last_entry_at = self._monotonic()
+        self.entries_evaluated += 1
+        self.responding_cells |= responding_cells(entry, self.config.seldom_asked_seconds)
+
+    async def _skip_to(self, oldest: int) -> None:
+        """Resume at the collector's oldest entry, because it no longer has the entry at our cursor.
+
+        Either the collector has dropped entries that we had not read, or its database (the ledger) was replaced and its
+        numbering started over.
+        """
+        if oldest <= self.cursor:
+            self.feed_gaps += 1
+            logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
+            await self._store.run(self._store.forget_cursor)
+            self._replay.committed_cursor = 0
+        elif self.cursor > 0:
+            self.feed_gaps += 1
+            logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
+        if oldest > self.cursor + 1:
+            await self._store.run(self._store.set_missed_entries, has_missed=True)
+            self.missed_entries.set()
+        self.cursor = oldest - 1
+
+    # --- Operator actions ---
 
     async def _apply_queued_actions(self) -> None:
         """Apply the queued operator actions, committing each one separately with its events."""
@@ -289,22 +412,23 @@ class Engine:
                 future.set_result(result)
 
     async def _apply_action(self, action: OperatorAction) -> ActionResult:
+        # The action would be recorded at a position that the earlier run has committed already.
+        if self._replay.is_behind(self.cursor):
+            return CATCHING_UP
         at = max(self.now(), self._received_at)
-        if self.cursor < self._committed_cursor:  # the action would be recorded at an already committed position
-            return ActionRejection(
-                "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
-            )
-        rejection, stored = self._actions.check(action, at), None
+        rejection = self._actions.check(action, at)
+        stored = None
         if rejection is not None and rejection.reason == "unknown_incident":
             stored = await self._store.run(self._store.incident, action.subject)
-            rejection = rejection if stored is None else self._check_stored_incident(action, stored, rejection)
+            if stored is not None:
+                rejection = self._check_stored_incident(action, stored, rejection)
         if rejection is not None:
             return rejection
+
         self._uncommitted = True
         recorded, events = self._actions.perform(action, after=self.cursor, at=at)
-        if stored is not None and not self._is_counter_incident(
-            stored
-        ):  # the counter pipeline reads actions on its incidents from the journal
+        # The counter pipeline reads the actions on its own incidents from the journal.
+        if stored is not None and not self._is_counter_incident(stored):
             events = [apply_to_stored_incident(stored, recorded)]
         self._snapshots.has_changes = True
         await self._save(events, snapshot=self._snapshot_due())
@@ -324,119 +448,57 @@ class Engine:
         """
         if incident.state == "closed" or incident.is_internal or self._is_counter_incident(incident):
             return validate_incident_action(action, incident)
-        if self.on_action is not None:  # the counter pipeline opened it in an earlier run, or has just closed it
-            return ActionRejection(
-                "catching_up", f"{incident.id} is not known yet by who judges it; try again in a moment"
-            )
-        return validate_incident_action(action, incident) if action.kind in ANNOTATIONS else unknown
+        # The counter pipeline may have opened it in an earlier run, or have just closed it.
+        if self.counter_pipeline is not None:
+            return ActionRejection("catching_up", f"{incident.id} is still being loaded; try again in a moment")
+        if action.kind in ANNOTATIONS:
+            return validate_incident_action(action, incident)
+        return unknown
+
+    # --- Jobs ---
 
     async def _step_jobs(self) -> None:
         """Apply pings and check the deadlines of jobs, unless a replay has yet to reach the stored state."""
         has_jobs = self.config.jobs or self.evaluator.jobs.open
-        if not has_jobs or self.cursor < self._committed_cursor or self._actions.is_replaying:
+        if not has_jobs or self._replay.is_behind(self.cursor) or self._actions.is_replaying:
             return
         await self.pings.step(self._save_jobs)
-        if not self.config.inventory.expects_results:  # no entry will set the clock, or end the catching up
-            self._clock_anchor = (self._clock(), self._monotonic())
+        # With only jobs, no entry will set the clock or end the catching up.
+        if not self.config.inventory.expects_results:
+            self._collector_clock.set(self._clock())
             await self._finish_catching_up()
 
     async def _save_jobs(self, events: list[IncidentEvent], pinged: Mapping[str, JobState]) -> None:
         self._uncommitted = True
-        await self.committer.commit(events, lambda: replace(self._build_commit(bool(events)), jobs=pinged))
+        await self.committer.commit(events, lambda: replace(self._build_commit(snapshot=bool(events)), jobs=pinged))
         self._uncommitted = False
 
-    async def _tick(self) -> None:
-        """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
-        is_starting = self.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
-        if is_starting and self.cursor:
-            return
-        self._uncommitted = True
-        events = self.evaluator.faults.run("timers", self.evaluator.tick, self.now())
-        if events or self._snapshot_due():
-            await self._save(events, snapshot=True)
-        self._uncommitted = False
-
-    async def _evaluate_batch(self, entries: list[FeedEntry]) -> None:
-        if entries:
-            self._uncommitted = True
-            events = await self._step_all(entries)
-            self._snapshots.has_changes |= bool(events)
-            if (is_due := self._snapshot_due()) or events:
-                await self._save(events, snapshot=is_due)
-            self._uncommitted = False
-        if entries and self.cursor >= self._committed_cursor:
-            await self._finish_catching_up()
-
-    async def _step_all(self, entries: list[FeedEntry]) -> list[IncidentEvent]:
-        events: list[IncidentEvent] = []
-        yielded_at = self._monotonic()
-        for entry in entries:
-            before = self._monotonic()
-            self._actions.replay(entry.cursor)
-            if entry.received_at > self._committed_at:  # whatever its number, no earlier run has seen it
-                self._committed_cursor = min(self._committed_cursor, self.cursor)
-            found = self._step(entry)
-            events += found if entry.cursor > self._committed_cursor else ()
-            self.step_seconds += self._monotonic() - before
-            self._record_entry(entry)
-            if self._monotonic() - yielded_at > YIELD_SECONDS:
-                await asyncio.sleep(0)
-                yielded_at = self._monotonic()
-        self._actions.replay(self.cursor + 1)  # no further entry may come
-        return events
-
-    def _step(self, entry: FeedEntry) -> list[IncidentEvent]:
-        try:
-            events, self._has_step_failed = self.evaluator.step(entry), False
-        except Exception as error:  # noqa: BLE001 -- a restart would only replay the same entry
-            events, self._has_step_failed = [], True
-            self.evaluator.faults.handle("all services", error)
-        return events
-
-    def _record_entry(self, entry: FeedEntry) -> None:
-        self.cursor = entry.cursor
-        self.entries_evaluated += 1
-        before, self._received_at = self._received_at, feed_time(self._received_at, entry.received_at)
-        if self._received_at < before:
-            logger.warning("the collector's clock was set back by %.0f s", before - self._received_at)
-        self.last_entry_at = self._monotonic()
-        self._clock_anchor = (self._received_at, self.last_entry_at)
-        self.responding_cells |= responding_cells(entry, self.config.seldom_asked_seconds)
+    # --- Saving ---
 
     def _snapshot_due(self) -> bool:
         return self._snapshots.is_due(self._monotonic(), self.step_seconds)
 
     async def _save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:
         """Commit the events together with the feed position that they belong to."""
-        await self.committer.commit(events, partial(self._build_commit, snapshot))
+        await self.committer.commit(events, partial(self._build_commit, snapshot=snapshot))
 
-    def _is_failing(self, incident: Incident, service: str) -> bool:
-        """Return whether an alert fails now. What a backup held counts only once a probe has confirmed it."""
-        alert = self.evaluator.triage.alert(incident.id, service)
-        if alert is None:
-            return not self.is_counter_quiet(incident)
-        return not self._is_restored and self.evaluator.is_failing(incident, service, alert.restored_at or 0.0)
-
-    def _with_figures(self, incident: Incident) -> Incident:
-        """Return a stored incident with its current figures, which are computed once for all messages of a moment."""
-        if self._monotonic() - self._figures[0] >= TICK_SECONDS:
-            self._figures = self._monotonic(), {each.id: each for each in self.evaluator.incidents()}
-        return with_figures(incident, self._figures[1])
-
-    def _build_commit(self, snapshot: bool) -> Commit:
-        forget_after, runs = self._merged_feed.drain_journal() if self._merged_feed else (None, ())
-        return Commit(
+    def _build_commit(self, *, snapshot: bool) -> Commit:
+        commit = Commit(
             cursor=self.cursor,
             received_at=self._received_at,
             snapshot=self._take_snapshot() if snapshot else None,
-            runs=runs,
-            forget_runs_after=forget_after,
             actions=self._actions.pop_uncommitted(),
             outages=self.evaluator.checks.recorder.take_unsaved(),
         )
+        if self._merged_feed is None:
+            return commit
+        # A replay must merge the collectors' entries in the same order.
+        forget_runs_after, runs = self._merged_feed.drain_journal()
+        return replace(commit, runs=runs, forget_runs_after=forget_runs_after)
 
     def _take_snapshot(self) -> Snapshot | None:
-        began, snapshot = self._monotonic(), None
+        began = self._monotonic()
+        snapshot = None
         try:
             cells = msgspec.json.encode(sorted(self.responding_cells))
             snapshot = Snapshot(self.cursor, self._received_at, self.evaluator.snapshot(), cells)
@@ -448,55 +510,47 @@ class Engine:
 
     async def _restore_lost_rows(self) -> None:
         """After the database was repaired, store again what the evaluator knows."""
-        self._repairs = self._store.repairs
+        self._repairs_seen = self._store.repairs
         self.evaluator.checks.recorder.record_loss()
         incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
         jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
-        await self.committer.commit([], lambda: replace(self._build_commit(True), incidents=incidents, jobs=jobs))
+        await self.committer.commit(
+            [], lambda: replace(self._build_commit(snapshot=True), incidents=incidents, jobs=jobs)
+        )
 
     async def _finish_catching_up(self) -> None:
         """Store what differs after a replay, as when snapshots were lost or the configuration has changed."""
-        if self._has_caught_up:
+        if self._replay.is_finished:
             return
-        self._has_caught_up, is_restored = True, self._is_restored
+        self._replay.is_finished = True
+        is_from_backup = self._replay.is_from_backup
         stored = await self._store.run(self._store.open_incidents)
-        if is_restored:
+        if is_from_backup:
             self.evaluator.triage.record_restore(max(self.now(), self._clock()))
-        others = {incident.id for incident in self.counter_incidents()}
-        events = differences([each for each in stored if each.id not in others], self.evaluator.incidents(), self.now())
-        if events or is_restored:
-            await self.committer.commit(events, lambda: replace(self._build_commit(True), has_seen_restore=is_restored))
-        self._is_restored = False
+        counter_ids = {incident.id for incident in self.counter_incidents()}
+        own = [incident for incident in stored if incident.id not in counter_ids]
+        events = differences(own, self.evaluator.incidents(), self.now())
+        if events or is_from_backup:
+            await self.committer.commit(
+                events, lambda: replace(self._build_commit(snapshot=True), has_seen_restore=is_from_backup)
+            )
+        self._replay.is_from_backup = False
 
-    async def _start_at(self, oldest: int) -> None:
-        """Resume at the collector's oldest entry, because it no longer has the entry at our cursor.
+    # --- The planner's questions ---
 
-        Either the collector has dropped entries that we had not read, or its database (the ledger) was replaced and its
-        numbering started over.
-        """
-        if oldest <= self.cursor:
-            self.feed_gaps += 1
-            logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
-            await self._store.run(self._store.forget_cursor)
-            self._committed_cursor = 0
-        elif self.cursor:
-            self.feed_gaps += 1
-            logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
-        if oldest - 1 > self.cursor:
-            await self._store.run(self._store.set_missed_entries, has_missed=True)
-            self.missed_entries.set()
-        self.cursor = oldest - 1
+    def _is_failing(self, incident: Incident, service: str) -> bool:
+        """Return whether an alert fails now."""
+        alert = self.evaluator.triage.alert(incident.id, service)
+        if alert is None:  # it is the counter pipeline's, or about the engine itself
+            return self.counter_pipeline is None or not self.counter_pipeline.is_quiet(incident)
+        # What a backup held may be long over. It counts only once a new probe has confirmed it.
+        if self._replay.is_from_backup:
+            return False
+        return self.evaluator.is_failing(incident, service, since=alert.restored_at or NEVER)
 
-    def _mark_feed_unavailable(self, error: FeedUnavailable, failures: int) -> None:
-        self._feed_error = str(error)
-        if failures == 1 or self._feed_since is None:
-            self._feed_since = self._clock()
-        if failures == 1:
-            logger.warning("the collector does not feed us: %s", error)
-
-    def _mark_feed_available(self) -> None:
-        if self._feed_error is not None:
-            logger.info("the collector feeds us again")
-        if self._feed_error is not None or self._feed_since is None:
-            self._feed_since = self._clock()
-        self._feed_error = None
+    def _with_figures(self, incident: Incident) -> Incident:
+        """Return a stored incident with its current figures, which are computed once for all messages of a moment."""
+        if self._monotonic() - self._current_incidents_at >= TICK_SECONDS:
+            self._current_incidents_at = self._monotonic()
+            self._current_incidents = {each.id: each for each in self.evaluator.incidents()}
+        return with_figures(incident, self._current_incidents)

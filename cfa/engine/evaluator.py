@@ -18,9 +18,7 @@ from math import ceil
 from typing import Self
 
 from cfa.config import CfaConfig
-from cfa.config.policy import (
-    BLIND_SECONDS,
-)
+from cfa.config.policy import BLIND_SECONDS
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
 from cfa.engine import snapshots
@@ -29,6 +27,7 @@ from cfa.engine.views import availability_view, targets_view
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
+from cfa.incidents.source import Source
 from cfa.statistics.current_cells import current_cells
 from fivenines_core.model.subject import is_check, part_of, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
@@ -41,27 +40,43 @@ from fivenines_core.wire.series import FeedEntry
 class Evaluator(EvaluatorState):
     """The state machine that updates the statistics, runs all detectors and triages their incidents."""
 
+    # --- Entries of the feed ---
+
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
-        """Ingest one feed entry and return the resulting incident events, in order."""
+        """Ingest one feed entry and return the resulting incident events, in order.
+
+        Each part runs behind the fault barrier, so that an exception in one does not stop the others.
+        """
         entry = self.config.inventory.renames.entry(entry)
         self._advance_clock(entry.received_at)
-        run, is_canary = self.faults.run, entry.vantage is Vantage.CANARY
+        run = self.faults.run
+        is_from_canary = entry.vantage is Vantage.CANARY
+
+        # First comes what time alone has brought, before the entry can end a silence of the canaries.
         run("statistics", self.statistics.advance, self.at)
         run("servers", self.servers.prune, self.at)
         events = run("canaries", self._detect_missing_canaries, self.at)
         for detector in self.counter_detectors:
             events += run("counters", detector.evaluate, self.at)
+
         self._ingest(entry)
+
         events += run("canaries", self._detect_missing_canaries, self.at)
         events += run("canaries", self._update_blindness, self.at)
-        events += run("tables", self.tables.evaluate, self.at) if self.tables and not self.is_blind else ()
-        events += run("checks", self._evaluate_checks, entry)
-        events += run("locations", self.fleet.step, entry, self.feed_at) if is_canary else ()
+        if self.tables and not self.is_blind:
+            events += run("tables", self.tables.evaluate, self.at)
+        if entry.cut_off:
+            events += run("checks", self.checks.retract, entry.cut_off, self.feed_at)
+        elif is_from_canary:
+            events += run("checks", self.checks.step, entry, self.feed_at)
+        if is_from_canary:
+            events += run("locations", self.fleet.step, entry, self.feed_at)
         events += self.rules.evaluate(self.at)
-        return self._triage([*events, *run("removed services", self._resolve_removed)], self.at)
+        events += run("removed services", self._resolve_removed)
+        return self._triage(events, self.at)
 
     def _ingest(self, entry: FeedEntry) -> None:
-        """Pass an entry to the statistics and the detectors. The entry itself may make its host untrusted."""
+        """Pass an entry to the statistics and the detectors."""
         run = self.faults.run
         if entry.host not in self.observers.untrusted:
             run("counters", self._prepare_counters, entry)
@@ -72,68 +87,61 @@ class Evaluator(EvaluatorState):
         elif entry.vantage is Vantage.SERVER:
             run("servers", self.servers.ingest, entry)
             run("servers", self.request_outcomes.ingest, entry)
-        self.rules.ingest(entry, is_trusted=entry.host not in self.observers.untrusted)
-        if entry.host in self.observers.untrusted:
-            readings, excluded = (
-                trusted_readings(each, host_is_recused=True) for each in (entry.readings, entry.excluded)
+
+        # This is asked again, because the entry itself may have made its host untrusted.
+        is_trusted = entry.host not in self.observers.untrusted
+        self.rules.ingest(entry, is_trusted=is_trusted)
+        if not is_trusted:
+            entry = replace(
+                entry,
+                readings=trusted_readings(entry.readings, host_is_recused=True),
+                excluded=trusted_readings(entry.excluded, host_is_recused=True),
             )
-            entry = replace(entry, readings=readings, excluded=excluded)
         run("statistics", self.statistics.exclude, entry.excluded)
         run("versions", self.versions.ingest, entry, self.at)
 
     def _prepare_counters(self, entry: FeedEntry) -> None:
         """Record what a canary probes, or make sure that anybody else's counts have a detector."""
-        if entry.vantage is Vantage.CANARY:
-            for series in (reading.series for reading in entry.readings):
-                self.probed_tables.add(series.table)
-                if series.endpoint in self.config.endpoint_via:  # its servers name the table without the service
-                    self.probed_tables.add(part_of(series.table))
-        elif entry.readings:
-            self.require_counters()
+        if entry.vantage is not Vantage.CANARY:
+            if entry.readings:
+                self.require_counters()
+            return
+        for reading in entry.readings:
+            series = reading.series
+            self.probed_tables.add(series.table)
+            # The servers behind such an endpoint name the table without its service.
+            if series.endpoint in self.config.endpoint_via:
+                self.probed_tables.add(part_of(series.table))
 
-    def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
-        processed = [each for event in events for each in self.triage.process_event(event)]
-        return [*processed, *self._with_current_details(self.triage.process_events((), at))]
-
-    def _with_current_details(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
-        """Update the figures in events that no detector caused: its latest event may be hours old."""
-        current = {incident.id: incident for incident in self.incidents()} if events else {}
-        return [replace(event, incident=with_figures(event.incident, current)) for event in events]
-
-    def _advance_clock(self, received_at: float) -> None:
-        """Move the clock to an entry's time.
-
-        Only the feed itself can show that the collector's clock was set back. An entry that is merely older than a
-        timer or an operator's action has waited for the alarm engine, and moves nothing.
-        """
-        at = feed_time(self.feed_at, float(received_at))  # only floats are shifted when the clock is set back
-        if at < self.feed_at:
-            self._set_back(ceil(self.feed_at - at))
-        elif self.canary_at is not None and self.at > self.started_at and at - self.at > BLIND_SECONDS:
-            self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
-        self.at, self.feed_at = max(self.at, at), at
+    def _ingest_canary_entry(self, entry: FeedEntry) -> None:
+        """Ingest a canary's entry: its health reports first, then its results."""
+        self.observers.record_report(entry.host, entry.zone, self.at)
+        for health in entry.health:
+            has_lost_trust = self.observers.apply_self_check(health, self.at)
+            if has_lost_trust:
+                self._retract_host(health.host)
+        self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
+        if entry.readings or entry.unobserved or entry.health:
+            self.canary_at = self.at
+        probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
+        if self.tables or probes_tables:
+            self.require_tables().follow_episode(entry)
 
     def _resolve_removed(self) -> list[IncidentEvent]:
         """Close the open incidents about services or endpoints that were removed from the configuration."""
-        removed = self.config.removed
-        open_incidents = [
-            triaged.incident
-            for triaged in self.triage.incidents.values()
-            if removed and triaged.incident.state == "open" and not triaged.incident.affected
-        ]
-        removed_ids = [
-            incident.id
-            for incident in open_incidents
-            if is_removed(incident, self._widen_scope(incident.scope), removed, self.at)
-        ]
-        return [event for incident_id in removed_ids for event in self._resolve(incident_id, NO_LONGER_WATCHED)]
+        if not self.config.removed:
+            return []
+        events = []
+        for triaged in self.triage.incidents.values():
+            incident = triaged.incident
+            # The detector for checks ends a removed service's alert by itself, and keeps the others of its incident.
+            if incident.state == "closed" or incident.source is Source.CHECKS:
+                continue
+            if is_removed(incident, self.scopes.expand(incident.scope), self.config.removed, self.at):
+                events += self._resolve(incident.id, NO_LONGER_WATCHED)
+        return events
 
-    def _set_back(self, seconds: int) -> None:
-        """Shift all stored times after the collector's clock was set back. Planned mutes keep their calendar times."""
-        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
-        snapshots.set_back(self, seconds)
-        self.triage.mutes |= planned
+    # --- Time ---
 
     def tick(self, at: float) -> list[IncidentEvent]:
         """Advance the clock to ``at`` without a feed entry, so that a lack of canary reports is noticed.
@@ -141,28 +149,86 @@ class Evaluator(EvaluatorState):
         Stale data turns the state into INSUFFICIENT_DATA. That state alone is never an incident.
         """
         at = max(at, self.at)
-        return self._triage(
-            [*self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS), *self._update_blindness(at)], at
-        )
+        events = self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS)
+        events += self._update_blindness(at)
+        return self._triage(events, at)
+
+    def _advance_clock(self, received_at: float) -> None:
+        """Move the clock to an entry's time.
+
+        Only the feed itself can show that the collector's clock was set back. An entry that is merely older than a
+        timer or an operator's action has waited for the alarm engine, and moves nothing.
+        """
+        at = feed_time(self.feed_at, float(received_at))
+        has_jumped_in_this_run = self.at > self.started_at and at - self.at > BLIND_SECONDS
+        if at < self.feed_at:
+            self._set_back(ceil(self.feed_at - at))
+        elif has_jumped_in_this_run and self.canary_at is not None:
+            # Nothing at all arrived: a clock was set forward, or the collector was away. The canaries were not silent.
+            self.canary_at += at - self.at
+        self.at = max(self.at, at)
+        self.feed_at = at
+
+    def _set_back(self, seconds: int) -> None:
+        """Shift all stored times after the collector's clock was set back. Planned mutes keep their calendar times."""
+        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
+        snapshots.set_back(self, seconds)
+        self.triage.mutes |= planned
+
+    def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
+        """Open or close the single incident that reports that no canary is sending results."""
+        if self.canary_at is None:
+            return []
+        are_silent = at - self.canary_at > BLIND_SECONDS + grace_seconds
+        has_ticket = no_canaries.KEY in self.rules.tickets.open
+        if not are_silent and not has_ticket:
+            return []
+        region = self.config.region
+        servers = self.servers.assess({"region": region}, self.canary_at, 0)
+        return self.rules.tickets.record(no_canaries.detect_silence(region, at, self.canary_at, servers))
+
+    def _update_blindness(self, at: float) -> list[IncidentEvent]:
+        """Track whether any canary is reporting, and update the open incidents once when that changes."""
+        if self.canary_at is None:
+            return []
+        is_blind = at - self.canary_at > BLIND_SECONDS
+        if is_blind == self.is_blind:
+            return []
+        self.is_blind = is_blind
+        self.at = max(self.at, at)
+        if self.tables is None:
+            return []
+        return self.tables.set_blind(self.at, is_blind=is_blind)
+
+    # --- Jobs ---
 
     def step_jobs(self, pings: Iterable[tuple[str, Ping]], at: float) -> list[IncidentEvent]:
         """Apply the pings of jobs, each with its service, and check their deadlines. No replay repeats this."""
         run = self.faults.run
-        pinged = (e for service, ping in pings for e in run(f"job {service}", self.jobs.receive, service, ping, at))
-        events = [each for event in pinged for each in self.triage.process_event(event)]
+        events = []
+        # Each ping is triaged before the next, because the detector asks triage whether a job's failure had paged.
+        for service, ping in pings:
+            events += self.triage.process_events(run(f"job {service}", self.jobs.receive, service, ping, at))
         due = run("jobs", self.jobs.evaluate, at)
         if not self.config.inventory.expects_results:
             due += self._forget_canaries(at)
-        return events + [each for event in due for each in self.triage.process_event(event)]
+        return events + self.triage.process_events(due)
 
     def _forget_canaries(self, at: float) -> list[IncidentEvent]:
         """Stop waiting for canaries once only jobs are left. No entry will arrive to close their incidents."""
         if self.canary_at is None:
             return []
-        self.at, self.canary_at = max(self.at, at), None
-        self.observers.zones, self.observers.last_seen_at = {}, {}
-        stale = [incident.id for incident in self.incidents() if incident.state == "open" and not incident.job]
-        return [event for incident_id in stale for event in self._resolve(incident_id, NO_LONGER_WATCHED)]
+        self.at = max(self.at, at)
+        self.canary_at = None
+        self.observers.zones = {}
+        self.observers.last_seen_at = {}
+        events = []
+        for incident in self.incidents():
+            if incident.state == "open" and incident.source is not Source.JOB:
+                events += self._resolve(incident.id, NO_LONGER_WATCHED)
+        return events
+
+    # --- Operator actions ---
 
     def check_action(self, action: OperatorAction, at: float) -> ActionRejection | None:
         """Return the reason why an action cannot be applied now, or None if it can."""
@@ -174,19 +240,42 @@ class Evaluator(EvaluatorState):
         self.at = max(self.at, recorded.at)
         self.triage.applied = recorded.number
         action = recorded.action
-        events = self._with_current_details(self.triage.apply_action(action, self.at))
-        return [*events, *self._triage(self._resolve(action.subject) if action.kind == "resolve" else [], self.at)]
+        events = self._with_current_figures(self.triage.apply_action(action, self.at))
+        closed = self._resolve(action.subject, RESOLVED) if action.kind == "resolve" else []
+        return events + self._triage(closed, self.at)
 
-    def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
+    def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:
         """Close an incident that an operator resolved, or whose service or endpoint is no longer configured."""
-        return [event for each in self.detectors.values() for event in each.resolve(incident_id, reason, self.at)]
+        events = []
+        for detector in self.detectors.values():
+            events += detector.resolve(incident_id, reason, self.at)
+        return events
+
+    # --- Incidents ---
+
+    def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
+        """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
+        processed = self.triage.process_events(events)
+        return processed + self._with_current_figures(self.triage.review_all(at))
+
+    def _with_current_figures(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
+        """Update the figures in events that no detector caused: its latest event may be hours old."""
+        if not events:
+            return []
+        current = {incident.id: incident for incident in self.incidents()}
+        return [replace(event, incident=with_figures(event.incident, current)) for event in events]
 
     def incidents(self) -> list[Incident]:
         """Return the open and recently closed incidents, newest first."""
-        incidents = (incident for detector in self.detectors.values() for incident in detector.incidents())
-        # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
-        current = [each for each in incidents if each.state == "open" or each.id in self.triage.incidents]
-        return sorted(map(self.triage.view, current), key=lambda i: (i.opened_at, i.id), reverse=True)
+        current = []
+        for detector in self.detectors.values():
+            for incident in detector.incidents():
+                # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
+                if incident.state == "open" or incident.id in self.triage.incidents:
+                    current.append(self.triage.view(incident))
+        return sorted(current, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
+
+    # --- Views ---
 
     def status(self, at: float, limit: int | None = None) -> dict[str, object]:
         """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""
@@ -234,6 +323,8 @@ class Evaluator(EvaluatorState):
         self.statistics.windows.advance(max(at, self.at))
         return availability_view(self.statistics, max(at, self.at), limit)
 
+    # --- Snapshots ---
+
     def snapshot(self) -> bytes:
         """Serialise everything that :meth:`restore` needs as versioned msgpack."""
         return snapshots.dump(self)
@@ -244,40 +335,3 @@ class Evaluator(EvaluatorState):
         evaluator = cls(config)
         snapshots.load(evaluator, data)
         return evaluator
-
-    def _ingest_canary_entry(self, entry: FeedEntry) -> None:
-        """Ingest a canary's entry: its health reports first, then its results."""
-        self.observers.record_report(entry.host, entry.zone, self.at)
-        for health in entry.health:
-            if self.observers.apply_self_check(health, self.at):
-                self._retract_host(health.host)
-        self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
-        if entry.readings or entry.unobserved or entry.health:
-            self.canary_at = self.at
-        if self.tables or not all(is_check(reading.series.operation) for reading in entry.readings):
-            self.require_tables().follow_episode(entry)
-
-    def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
-        """Open or close the single incident that reports that no canary is sending results."""
-        since = self.canary_at
-        if since is None or (
-            at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.rules.tickets.open
-        ):
-            return []
-        region = self.config.region
-        servers = self.servers.assess({"region": region}, since, 0)
-        return self.rules.tickets.record(no_canaries.detect_silence(region, at, since, servers))
-
-    def _update_blindness(self, at: float) -> list[IncidentEvent]:
-        """Track whether any canary is reporting, and update the open incidents once when that changes."""
-        blind = self.canary_at is None or at - self.canary_at > BLIND_SECONDS
-        if blind == self.is_blind or self.canary_at is None:
-            return []
-        self.is_blind = blind
-        self.at = max(self.at, at)
-        return self.tables.set_blind(self.at, is_blind=blind) if self.tables else []
-
-    def _evaluate_checks(self, entry: FeedEntry) -> list[IncidentEvent]:
-        if entry.cut_off:
-            return self.checks.retract(entry.cut_off, self.feed_at)
-        return self.checks.step(entry, self.feed_at) if entry.vantage is Vantage.CANARY else []

@@ -23,18 +23,20 @@ from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.rules.detector import RuleDetector
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
+from cfa.engine.enclosing_scopes import EnclosingScopes
+from cfa.incidents.evidence import Evidence
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
 from cfa.incidents.needed_tables import owner_of_table
-from cfa.incidents.silence import expand_scope
-from cfa.incidents.triage import Evidence, Triage
+from cfa.incidents.source import Source
+from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.versions import VersionHistory
-from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.marks import NEVER
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.request_failures import RequestFailureDetector
@@ -43,6 +45,10 @@ if TYPE_CHECKING:
 
 class Detector(Protocol):
     """Something that opens and closes incidents. Each takes other inputs, which the evaluator's steps pass to it."""
+
+    @property
+    def stored_type(self) -> Any:
+        """The type of its :meth:`state`, by which times and the names of services are found in it."""
 
     def incidents(self) -> list[Incident]:
         """Return the open and the recently closed incidents."""
@@ -84,16 +90,18 @@ class EvaluatorState:
         self.request_outcomes = RequestOutcomes()
         self.versions = VersionHistory()
         self.probed_tables: set[str] = set()
-        self._zones: dict[str, str] = {}
-        self._services: dict[str, str | None] = {}
-        """The service that each check or address belongs to; None if it belongs to several or to none."""
-        self._indexed_path_count = 0
-        self.triage = Triage(
-            Evidence(self._widen_scope, self._causes, self.is_failing, self._is_watched, self._needed, self._suspects),
-            config.inventory,
+        self.scopes = EnclosingScopes(config.region, self.statistics.cube, self.servers)
+        evidence = Evidence(
+            expand_scope=self.scopes.expand,
+            explaining_ids=self._explaining_ids,
+            is_failing=self.is_failing,
+            is_watched=self._is_watched,
+            needed=self._needed,
+            suspects=self._suspects,
         )
-        self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
+        self.triage = Triage(evidence, config.inventory)
         self.faults = self.triage.faults
+        self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
         self.rules = RuleDetector(config, self.faults)
@@ -104,11 +112,11 @@ class EvaluatorState:
             from cfa.detectors.counters.slow import SlowResponseDetector  # noqa: PLC0415
 
             self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage)
-        self.at = 0.0
-        self.feed_at = 0.0
+        self.at = NEVER
+        self.feed_at = NEVER
         self.canary_at: float | None = None
         self.is_blind = False
-        self.started_at = 0.0
+        self.started_at = NEVER
         """The start of this process run, which no snapshot saves. A gap from before it is a pause, not a clock's jump."""
 
     @property
@@ -163,80 +171,70 @@ class EvaluatorState:
 
     def _retract_host(self, host: str) -> None:
         """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
-        rows = self.statistics.without_checks(self.statistics.attempts.rows())
-        recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
-        node = self.statistics.cube.node_index(("observer", (host,)))
-        if node >= 0 and len(recent):
+        statistics = self.statistics
+        since = self.at - SCAN_WINDOW_SECONDS
+        rows = statistics.without_checks(statistics.attempts.rows())
+        recent = rows.compress(rows["received"] >= since)
+        node = statistics.cube.node_index(("observer", (host,)))
+        if node != NO_NODE and len(recent):
+            is_from_host = statistics.cube.node_mask(node, recent["place"])
             # Results from before the host was last readmitted were either retracted then or never counted.
-            counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
-            self.statistics.retract(recent.compress(counted & self.statistics.cube.node_mask(node, recent["place"])))
-        self.statistics.rebuild_evidence(self.observers.trusted_rows(self.statistics.cube, recent))
-        checked = {name for name, service in self.config.inventory.services.items() if service.checks}
-        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS, keep=checked)
+            was_counted = recent["received"] > self.observers.returned_at.get(host, NEVER)
+            statistics.retract(recent.compress(is_from_host & was_counted))
+        statistics.rebuild_evidence(self.observers.trusted_rows(statistics.cube, recent))
+        with_checks = {name for name, service in self.config.inventory.services.items() if service.checks}
+        self.versions.retract(host, since, keep=with_checks)
         if self.tables:
             self.tables.recount(self.at)
 
+    # --- What one detector needs to know of the others ---
+
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
         """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
-        return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
+        if self.triage.is_redundancy_reduced(scope, self.at):
+            return REDUCED_REDUNDANCY_THRESHOLDS
+        return NORMAL_THRESHOLDS
 
     def _paged_zones(self) -> set[str]:
         """Return the zones that are the scope of an open page."""
-        incidents = (triaged.incident for triaged in self.triage.incidents.values() if triaged.told_at is not None)
-        return {each.scope["zone"] for each in incidents if "zone" in each.scope and each.state == "open"}
+        paged = [triaged.incident for triaged in self.triage.incidents.values() if triaged.paged_at is not None]
+        return {incident.scope["zone"] for incident in paged if incident.state == "open" and "zone" in incident.scope}
+
+    def _burn_severity_of(self, service: str) -> Severity | None:
+        """Return the severity of the optional burn-rate rules that a service meets, or None."""
+        statistics = self.statistics
+        node = statistics.cube.node_index(("service", (service,)))
+        if not self.config.burn_rates or node == NO_NODE:
+            return None
+        levels = burn_rate_severities(statistics.windows, np.array(statistics.allowed_by_node), self.config.burn_rates)
+        severity = SEVERITY_ORDER[int(levels[node].max())]
+        return None if severity == "watch" else severity
+
+    # --- The answers to triage's questions (:class:`~cfa.incidents.evidence.Evidence`) ---
+
+    def is_failing(self, incident: Incident, service: str, since: float = NEVER) -> bool:
+        """Return whether an alert fails now, by a result that is not older than ``since``."""
+        if incident.source is Source.JOB:
+            return self.jobs.is_failing(incident, since)
+        if incident.source is Source.CHECKS:
+            return self.checks.is_failing(incident, service, since)
+        # Of the other detectors, only those for counters keep an incident open for long after its last failure.
+        return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
+
+    def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
+        if incident.source is Source.CHECKS:
+            return self.checks.is_watched(incident, service, at)
+        return True
 
     def _needed(self, service: str) -> NeededService:
         return as_needed(self.checks.monitor(service))
 
     def _suspects(self, at: float) -> set[str]:
-        tables = self.tables.suspected_tables(at) if self.tables else ()
-        return {owner_of_table(table, self.config.inventory) for table in tables}
+        if self.tables is None:
+            return set()
+        return {owner_of_table(table, self.config.inventory) for table in self.tables.suspected_tables(at)}
 
-    def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
-        return not incident.affected or self.checks.is_watched(incident, service, at)
-
-    def is_failing(self, incident: Incident, service: str, since: float = 0.0) -> bool:
-        """Return whether an alert fails now, by a result that is not older than ``since``."""
-        if incident.job:
-            return self.jobs.is_failing(incident, since)
-        if incident.affected:
-            return self.checks.is_failing(incident, service, since)
-        return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
-
-    def _burn_severity_of(self, service: str) -> Severity | None:
-        """Return the severity of the optional burn-rate rules that a service meets, or None."""
-        statistics, node = self.statistics, self.statistics.cube.node_index(("service", (service,)))
-        if not self.config.burn_rates or node == NO_NODE:
-            return None
-        levels = burn_rate_severities(statistics.windows, np.array(statistics.allowed_by_node), self.config.burn_rates)
-        return SEVERITY_ORDER[level] if (level := int(levels[node].max())) else None
-
-    def _causes(self, incident: Incident, at: float) -> list[str]:
-        """Return the ids of the incidents that already explain ``incident``."""
-        if incident.job:
+    def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
+        if incident.source is Source.JOB:
             return []
-        return [cause for detector in self.counter_detectors for cause in detector.explaining_ids(incident, at)]
-
-    def _widen_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
-        """Add the enclosing zone and service to a scope, where they are known.
-
-        For example, a router's scope gains the router's zone, so that a silence for that zone covers it. The mapping is
-        learned from the paths (host, endpoint, router, storage node) that probes have taken.
-        """
-        for path in self.statistics.cube.paths[self._indexed_path_count :]:
-            for name, zone in (
-                (path.host, path.observer_zone),
-                (path.router, path.router_zone),
-                (path.node, path.node_zone),
-            ):
-                if name and zone:
-                    self._zones[name] = zone
-            service = service_of(path.table, path.operation)
-            for name in filter(None, (path.endpoint, path.router)):
-                if self._services.setdefault(name, service) != service:
-                    self._services[name] = None
-        self._indexed_path_count = len(self.statistics.cube.paths)
-        zones = {name: state.zone for name, state in self.servers.targets.items()} | self._zones
-        return expand_scope(
-            scope, self.config.region, zones, {name: owner for name, owner in self._services.items() if owner}
-        )
+        return [name for detector in self.counter_detectors for name in detector.explaining_ids(incident, at)]

@@ -20,7 +20,8 @@ class FaultReporter:
     """The handler of a :class:`fivenines_core.model.fault_barrier.FaultBarrier`."""
 
     def __init__(self, board: TroubleBoard, monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._board, self._monotonic = board, monotonic
+        self._board = board
+        self._monotonic = monotonic
         self._failed_at = monotonic()
         self._logged: set[str] = set()
 

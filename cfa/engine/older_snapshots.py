@@ -7,6 +7,7 @@ from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Vantage
 
 LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
@@ -19,11 +20,16 @@ def upgrade(state: dict[str, Any]) -> dict[str, Any]:
     Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
-    state = {name: {} for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet")} | state
-    state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], max(state["heard_at"].values(), default=0.0)))
+    for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet"):
+        state.setdefault(name, {})
+    last_report_at = max(state["heard_at"].values(), default=NEVER)
+    state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], last_report_at))
     state["checks"] = _upgrade_checks(state)
-    state = state if state["version"] > 5 else _upgrade_from_v5(state)
-    return _group_by_detector(state if state["version"] > 6 else _upgrade_from_v6(state))
+    if state["version"] <= 5:
+        state = _upgrade_from_v5(state)
+    if state["version"] <= 6:
+        state = _upgrade_from_v6(state)
+    return _group_by_detector(state)
 
 
 def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
@@ -51,18 +57,21 @@ def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:
 
 def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
     """Give each kind of alert its own state, which versions up to 12 keep in one row for each service."""
-    checks, monitors = state["checks"], {}
+    checks = state["checks"]
+    monitors = {}
     for name, row in checks.get("monitors", {}).items():
         results, test, history, alerts, suspects, failures, recent_results, isolated, *late = row
         for alert in alerts.values():
             if alert.get("is_return"):
                 alert["returns"] = {"since": alert["unbroken_since"] or alert["started_at"]}
-        monitors[name] = [
-            [results, history, suspects, failures],
-            [alerts.get("outage"), recent_results, *late],
-            [{alert["location"]: alert for alert in alerts.values() if alert["kind"] == "location"}],
-            [alerts.get("chronic"), test, isolated],
-        ]
+        location_alerts = {alert["location"]: alert for alert in alerts.values() if alert["kind"] == "location"}
+        # These four rows are the fields of MonitorState, in their order.
+        votes = [results, history, suspects, failures]
+        outage_rule = [alerts.get("outage"), recent_results, *late]
+        location_rule = [location_alerts]
+        chronic_rule = [alerts.get("chronic"), test, isolated]
+        monitors[name] = [votes, outage_rule, location_rule, chronic_rule]
+    # The hosts are sorted by their latest report, so that each location gets that of its latest host.
     hosts = dict(sorted(state["heard_at"].items(), key=lambda item: item[1]))
     attendance = {
         "reported_at": checks.get("reported_at") or max(hosts.values(), default=0.0),
@@ -101,6 +110,7 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     tables: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
         tables.setdefault(path.table, set()).add(service_of(path.table, path.operation))
+    # A check's table is its service. A table that DynamoDB probes use too stays a table.
     services = {table for table, owners in tables.items() if owners == {table}}
     nodes = [
         ["service" if family == "table" and values[0] in services else family, values]

@@ -15,6 +15,9 @@ from cfa.incidents.incident import IncidentEvent
 MAX_QUEUED = 64
 
 ActionResult = RecordedAction | ActionRejection
+CATCHING_UP = ActionRejection(
+    "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
+)
 
 
 class ActionQueue:
@@ -53,15 +56,14 @@ class ActionQueue:
     def drain(self) -> list[tuple[OperatorAction, asyncio.Future[ActionResult]]]:
         """Empty the queue and return the actions whose callers still wait. The loop must complete each future."""
         self.queued.clear()
-        waiting, self._waiting = self._waiting, []
-        return [(action, future) for action, future in waiting if not future.done()]
+        waiting = [(action, future) for action, future in self._waiting if not future.done()]
+        self._waiting = []
+        return waiting
 
     def check(self, action: OperatorAction, at: float) -> ActionRejection | None:
         """Return the reason why an action cannot be applied now, or None if it can."""
         if self._to_replay:
-            return ActionRejection(
-                "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
-            )
+            return CATCHING_UP
         return self._evaluator.check_action(action, at)
 
     def perform(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
@@ -72,5 +74,6 @@ class ActionQueue:
 
     def pop_uncommitted(self) -> tuple[RecordedAction, ...]:
         """Return the actions applied since the last call, to be stored with the next commit."""
-        actions, self._uncommitted = tuple(self._uncommitted), []
+        actions = tuple(self._uncommitted)
+        self._uncommitted = []
         return actions

@@ -7,6 +7,8 @@ incidents, and the stored states have the pings that came later.
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from math import inf
+from typing import NamedTuple
 
 from cfa.detectors.jobs.state import JobState
 from cfa.engine.evaluator import Evaluator
@@ -15,49 +17,65 @@ from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
 MAX_QUEUED = 1_000
 EVALUATION_SECONDS = 0.5
+"""Without new pings, the deadlines are checked this often."""
 PAUSE_SECONDS = 3.0
 """A longer time between two steps is a downtime: the machine slept, or the engine was stuck."""
 
 Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
 
 
+class _QueuedPing(NamedTuple):
+    """A ping, and the future that tells its sender whether it was stored."""
+
+    service: str
+    ping: Ping
+    is_stored: asyncio.Future[bool]
+
+
 class PingQueue:
     """The pings that wait for the engine's loop. Each new one sets ``wake``."""
 
     def __init__(self, evaluator: Evaluator, wake: asyncio.Event, clock: Callable[[], float]) -> None:
-        self._evaluator, self._wake, self._clock = evaluator, wake, clock
-        self._waiting: list[tuple[str, Ping, asyncio.Future[bool]]] = []
-        self._stepped_at: float | None = None
+        self._evaluator = evaluator
+        self._wake = wake
+        self._clock = clock
+        self._waiting: list[_QueuedPing] = []
+        self._stepped_at = -inf
 
     @property
     def is_listening(self) -> bool:
         """True if pings are accepted before the console gives up on them."""
-        return self._stepped_at is not None and self._clock() - self._stepped_at <= HOLD_SECONDS
+        return self._clock() - self._stepped_at <= HOLD_SECONDS
 
     async def submit(self, service: str, ping: Ping) -> bool:
         """Queue a ping, and return whether it was stored."""
         if len(self._waiting) >= MAX_QUEUED:
             return False
         stored: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        self._waiting.append((service, ping, stored))
+        self._waiting.append(_QueuedPing(service, ping, stored))
         self._wake.set()
         return await stored
 
     async def step(self, save: Save) -> None:
         """Apply the queued pings, check the deadlines, and ``save`` what has changed."""
-        at, jobs = self._clock(), self._evaluator.jobs
-        if not self._waiting and self._stepped_at is not None and 0 <= at - self._stepped_at < EVALUATION_SECONDS:
+        at = self._clock()
+        elapsed = at - self._stepped_at  # negative if the clock was set back
+        if not self._waiting and 0 <= elapsed < EVALUATION_SECONDS:
             return
-        if self._stepped_at is None or at - self._stepped_at > PAUSE_SECONDS:
+        jobs = self._evaluator.jobs
+        if elapsed > PAUSE_SECONDS:
             jobs.resume(at)
-        waiting, self._waiting, self._stepped_at = self._waiting, [], at
+        self._stepped_at = at
+        waiting = self._waiting
+        self._waiting = []
+
         is_stored = False
         try:
-            events = self._evaluator.step_jobs([(service, ping) for service, ping, _ in waiting], at)
+            events = self._evaluator.step_jobs([(queued.service, queued.ping) for queued in waiting], at)
             if events or waiting:
-                await save(events, {service: jobs.jobs[service].state for service, _, _ in waiting})
+                await save(events, {queued.service: jobs.jobs[queued.service].state for queued in waiting})
             is_stored = True
         finally:
-            for _, _, stored in waiting:
-                if not stored.done():
-                    stored.set_result(is_stored)
+            for queued in waiting:
+                if not queued.is_stored.done():
+                    queued.is_stored.set_result(is_stored)

@@ -15,13 +15,16 @@ from cfa.state.database import StateStore
 from cfa.statistics.ledger_counts import KIND, LedgerCounts
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.totals import merge_totals
 
 logger = logging.getLogger("cfa.engine")
 
 HOUR = 3_600
-POLL_SECONDS, RETRY_SECONDS = 2.0, 30.0
+POLL_SECONDS = 2.0
+RETRY_SECONDS = 30.0
 PATH_HOURS_PER_REQUEST = 5_000
+"""The size of one read from the ledger: the hours that it spans, times the paths that probes take."""
 SETTLED_SECONDS = 60
 """An hour is taken from the ledger once it has been over for this long. Later ones come from the feed."""
 
@@ -36,14 +39,19 @@ class StatisticsRebuilder:
         ledgers: Sequence[CollectorClient],
         clock: Callable[[], float] = time.time,
     ) -> None:
-        self._engine, self._store, self._ledgers, self._clock = engine, store, ledgers, clock
+        self._engine = engine
+        self._store = store
+        self._ledgers = ledgers
+        self._clock = clock
 
     async def run(self) -> None:
         """Rebuild whenever entries were missed, until cancelled."""
-        engine, store = self._engine, self._store
+        engine = self._engine
+        store = self._store
         if await store.run(store.has_missed_entries):
             engine.missed_entries.set()
-        while await engine.missed_entries.wait():
+        while True:
+            await engine.missed_entries.wait()
             engine.missed_entries.clear()
             await store.run(store.set_missed_entries, has_missed=True)
             await self._wait_for_feed()
@@ -56,7 +64,8 @@ class StatisticsRebuilder:
 
         It has once the feed's time is the present, or, if the collector's clock is behind, advances no faster.
         """
-        evaluator, before = self._engine.evaluator, 0.0
+        evaluator = self._engine.evaluator
+        before = NEVER
         while evaluator.feed_at < self._clock() - SETTLED_SECONDS:
             if 0 < evaluator.feed_at - before <= 2 * POLL_SECONDS:
                 return
@@ -81,9 +90,12 @@ class StatisticsRebuilder:
         evaluator = self._engine.evaluator
         counts = LedgerCounts(evaluator.statistics)
         newest = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR * HOUR
-        step = HOUR * max(1, min(24, PATH_HOURS_PER_REQUEST // max(1, len(evaluator.statistics.cube.paths))))
+        path_count = max(1, len(evaluator.statistics.cube.paths))
+        hours_per_request = max(1, min(24, PATH_HOURS_PER_REQUEST // path_count))
+        step = hours_per_request * HOUR
         for end in range(newest, newest - int(BUDGET_SECONDS), -step):
             totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
+            # Totals do not say which path a probe took. For a scope that is new to the engine, one interval does.
             for start in counts.unknown_starts(totals):
                 for ledger in self._ledgers:
                     rows = await ledger.canary_intervals(start, start + INTERVAL_SECONDS)

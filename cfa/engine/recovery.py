@@ -30,7 +30,8 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
-    cells = {  # these have a ticket, and waiting for them would never end
+    # A ping that the canary is not permitted to send has a ticket, and waiting for its response would never end.
+    cells = {
         (entry.zone, each.endpoint, each.operation.value, each.connection.value)
         for each in entry.unobserved
         if each.reason == "ping_not_permitted"
@@ -46,7 +47,8 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
 def _has_response(reading: Reading) -> bool:
     if is_check(reading.series.operation):
         return any(reading.counts.values())
-    return any(n and (outcome is Outcome.SUCCESS or outcome.is_excluded) for outcome, n in reading.counts.items())
+    outcomes = [outcome for outcome, count in reading.counts.items() if count]
+    return any(outcome is Outcome.SUCCESS or outcome.is_excluded for outcome in outcomes)
 
 
 def differences(stored: Sequence[Incident], known: Sequence[Incident], at: float) -> list[IncidentEvent]:
@@ -54,10 +56,13 @@ def differences(stored: Sequence[Incident], known: Sequence[Incident], at: float
 
     Orphans are closed. Incidents about the alarm engine itself are skipped, because the evaluator never holds them.
     """
-    known_ids, stored_ids = {incident.id for incident in known}, {incident.id for incident in stored}
-    orphans = [incident for incident in stored if incident.id not in known_ids and not incident.is_internal]
-    current = [incident for incident in reversed(known) if incident.state == "open" or incident.id in stored_ids]
-    return [
-        *(IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES) for incident in current),
-        *(close_incident(incident, at, STATE_LOST) for incident in orphans),
-    ]
+    known_ids = {incident.id for incident in known}
+    stored_ids = {incident.id for incident in stored}
+    events = []
+    for incident in reversed(known):  # the oldest first
+        if incident.state == "open" or incident.id in stored_ids:
+            events.append(IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES))
+    for incident in stored:
+        if incident.id not in known_ids and not incident.is_internal:
+            events.append(close_incident(incident, at, STATE_LOST))
+    return events

@@ -13,5 +13,6 @@ async def delete_expired_periodically(store: StateStore, clock: Callable[[], flo
     now = clock()
     while True:
         await asyncio.sleep(PERIOD_SECONDS)
+        # The time for deleting advances at most twice as fast as real time.
         now = min(clock(), now + 2 * PERIOD_SECONDS)
         await store.run(store.delete_expired, now)

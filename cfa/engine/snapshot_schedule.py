@@ -5,6 +5,7 @@ because a replay under another configuration or version might not give the same 
 """
 
 REST_SECONDS = 120.0
+"""The time between two snapshots while nothing happens."""
 MAX_REPLAY_SECONDS = 2.0
 """A snapshot is due once evaluating the entries since the last one has taken this long."""
 MAX_TIME_FRACTION = 0.02
@@ -17,17 +18,27 @@ class SnapshotSchedule:
     """Times are monotonic, and ``work_seconds`` is the engine's total time spent on evaluation."""
 
     def __init__(self, min_seconds: float, at: float) -> None:
-        self._min_seconds = self._period = min_seconds
-        self._saved_at, self._work_seconds = at, 0.0
+        self._min_seconds = min_seconds
+        self._least_gap_seconds = min_seconds
+        """The least time until the next snapshot, which grows with the cost of the last."""
+        self._saved_at = at
+        self._work_seconds_at_save = 0.0
         self.has_changes = True
         """True if something happened that should not wait for ``REST_SECONDS``, such as the engine's start."""
 
     def is_due(self, at: float, work_seconds: float) -> bool:
         """Return whether to take a snapshot now."""
-        is_urgent = self.has_changes or work_seconds - self._work_seconds >= MAX_REPLAY_SECONDS
-        return at - self._saved_at >= (self._period if is_urgent else max(self._period, REST_SECONDS))
+        age = at - self._saved_at
+        if age < self._least_gap_seconds:
+            return False
+        replay_seconds = work_seconds - self._work_seconds_at_save
+        return self.has_changes or replay_seconds >= MAX_REPLAY_SECONDS or age >= REST_SECONDS
 
     def record(self, *, began: float, ended: float, size_bytes: int, work_seconds: float) -> None:
         """Note that a snapshot was taken."""
-        self._saved_at, self._work_seconds, self.has_changes = ended, work_seconds, False
-        self._period = max(self._min_seconds, (ended - began) / MAX_TIME_FRACTION, size_bytes / MAX_BYTES_PER_SECOND)
+        self._saved_at = ended
+        self._work_seconds_at_save = work_seconds
+        self.has_changes = False
+        gap_for_time = (ended - began) / MAX_TIME_FRACTION
+        gap_for_size = size_bytes / MAX_BYTES_PER_SECOND
+        self._least_gap_seconds = max(self._min_seconds, gap_for_time, gap_for_size)

@@ -26,7 +26,9 @@ class TroubleMonitor:
         committer: Committer,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        self._board, self._committer, self._clock = board, committer, clock
+        self._board = board
+        self._committer = committer
+        self._clock = clock
         self._remote: dict[CollectorClient, list[Trouble]] = {collector: [] for collector in collectors}
         self._started_at = clock()
 
@@ -39,7 +41,9 @@ class TroubleMonitor:
     async def poll(self) -> None:
         """Fetch the reports, and commit the changes."""
         await asyncio.gather(*map(self._fetch, self._remote))
-        reports, now = self._reports(), self._clock()
+        reports = self._reports()
+        now = self._clock()
+        # Tickets that closed during a trouble count too, so that one that an operator resolved is not opened again.
         since = min((trouble.since for trouble in current(reports, now)), default=None)
         await self._committer.decide(partial(evaluate, reports, now=now, watched_since=self._started_at), since=since)
 
@@ -49,7 +53,9 @@ class TroubleMonitor:
 
     def _reports(self) -> list[Trouble]:
         """Return one report for each kind and component."""
-        reports = [*self._board.reports(), *(report for remote in self._remote.values() for report in remote)]
+        reports = list(self._board.reports())
+        for remote in self._remote.values():
+            reports += remote
         merged: dict[tuple[TroubleKind, str], Trouble] = {}
         for report in sorted(reports, key=_precedence):
             merged[report.kind, report.component] = report
@@ -57,6 +63,8 @@ class TroubleMonitor:
 
 
 def _precedence(report: Trouble) -> tuple[bool, float]:
-    """Rank the reports of several collectors. One in trouble counts, but one that can read a service is enough."""
-    prevails = report.is_over if report.kind is TroubleKind.COUNTERS_UNREADABLE else not report.is_over
-    return prevails, report.since
+    """Rank the reports of several collectors about one thing. The highest counts."""
+    # One collector that can read a service's counters is enough. For any other trouble, one that has it is.
+    if report.kind is TroubleKind.COUNTERS_UNREADABLE:
+        return report.is_over, report.since
+    return not report.is_over, report.since

@@ -13,6 +13,7 @@ from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
 from fivenines_core.wire.incident import EventName
+from fivenines_core.wire.marks import ServiceName, Timestamp
 
 ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice"]
 RejectionReason = Literal[
@@ -24,6 +25,7 @@ MAX_TEXT_CHARACTERS = 2_000
 MAX_MUTES = 1_000
 """The limit on active and future mutes; further ones are rejected rather than old ones dropped."""
 RESOLVED = "resolved_by_hand"
+"""The reason for closing an incident that an operator has resolved."""
 MAX_NOTES = 200
 """The limit on notes and public updates per incident."""
 ANNOTATIONS: Mapping[ActionKind, tuple[EventName, str]] = {
@@ -32,6 +34,12 @@ ANNOTATIONS: Mapping[ActionKind, tuple[EventName, str]] = {
     "retract": ("retracted", "retracted"),
 }
 """The event and reason of each action that only adds to the timeline, and so works on a closed incident too."""
+_TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
+    **ANNOTATIONS,
+    "acknowledge": ("acknowledged", "acknowledged"),
+    "resolve": ("closed", RESOLVED),
+}
+"""The event and reason of every action on an incident."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,7 +54,7 @@ class OperatorAction:
     subject: str
     text: str = ""
     mute: Mute | None = None
-    services: tuple[str, ...] = ()
+    services: tuple[ServiceName, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +63,7 @@ class RecordedAction:
 
     number: int
     after: int
-    at: float
+    at: Timestamp
     action: OperatorAction
 
 
@@ -88,53 +96,81 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return None
     if len(action.mute.public_message) > MAX_TEXT_CHARACTERS:
         return ActionRejection("bad_value", f"public_message has at most {MAX_TEXT_CHARACTERS} characters")
-    problem = validate_mute(action.mute, at)
-    return None if problem is None else ActionRejection("bad_value", problem)
+    if problem := validate_mute(action.mute, at):
+        return ActionRejection("bad_value", problem)
+    return None
 
 
 def validate_action(
     action: OperatorAction, at: float, incidents: Mapping[str, Incident], mutes: Mapping[str, Mute]
 ) -> ActionRejection | None:
     """Return a rejection if ``action`` cannot be applied now, or None; ``incidents`` are those the evaluator holds."""
-    rejection = validate_fields(action, at)
-    if rejection is not None or action.kind in ("notice", "end_notice"):
+    if rejection := validate_fields(action, at):
         return rejection
+    if action.kind in ("notice", "end_notice"):
+        return None
     if action.kind == "mute":
-        if action.subject in mutes:
-            return ActionRejection("exists", f"{action.subject} exists already")
-        active = sum(at < mute.over_at for mute in mutes.values())
-        return ActionRejection("too_many", f"{active} are in force; end some first") if active >= MAX_MUTES else None
+        return _validate_new_mute(action.subject, at, mutes)
     if action.kind == "expire":
-        existing = mutes.get(action.subject)
-        if existing is None:
-            return ActionRejection("unknown_silence", f"there is no silence or window {action.subject}")
-        return None if at < existing.over_at else ActionRejection("closed", f"{action.subject} is over already")
+        return _validate_end_of_mute(action.subject, at, mutes)
     return validate_incident_action(action, incidents.get(action.subject))
+
+
+def _validate_new_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> ActionRejection | None:
+    if mute_id in mutes:
+        return ActionRejection("exists", f"{mute_id} exists already")
+    in_force = sum(at < mute.over_at for mute in mutes.values())
+    if in_force >= MAX_MUTES:
+        return ActionRejection("too_many", f"{in_force} are in force; end some first")
+    return None
+
+
+def _validate_end_of_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> ActionRejection | None:
+    if mute_id not in mutes:
+        return ActionRejection("unknown_silence", f"there is no silence or window {mute_id}")
+    if mutes[mute_id].over_at <= at:
+        return ActionRejection("closed", f"{mute_id} is over already")
+    return None
 
 
 def validate_incident_action(action: OperatorAction, incident: Incident | None) -> ActionRejection | None:
     """Return a rejection if the incident cannot be acknowledged, annotated or resolved at present, or None."""
     if incident is None:
         return ActionRejection("unknown_incident", f"no incident {action.subject} is known; see: fivenines incidents")
+    if action.kind in ANNOTATIONS:
+        return _validate_annotation(action, incident)
+    if incident.state == "closed":
+        return ActionRejection("not_open", f"{incident.id} is over already ({incident.closed_reason})")
+    if action.services:
+        return _validate_services(action.services, incident)
+    return None
+
+
+def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRejection | None:
     if action.kind == "publish" and incident.category in ("monitoring", "fire_drill"):
         return ActionRejection("bad_value", f"{incident.id} is about no service, so the status page cannot show it")
     if action.kind == "retract":
-        is_published = bool(incident.public_updates)
-        return None if is_published else ActionRejection("bad_value", f"{incident.id} has no public update")
-    if action.kind in ANNOTATIONS:
-        notes = sum(entry.note is not None for entry in incident.timeline)
-        return ActionRejection("too_many", f"{incident.id} has {notes} notes already") if notes >= MAX_NOTES else None
-    if incident.state == "closed":
-        return ActionRejection("not_open", f"{incident.id} is over already ({incident.closed_reason})")
-    return _validate_services(action.services, incident) if action.services else None
+        # The limit on notes does not apply, so that a wrong public update can always be taken back.
+        if not incident.public_updates:
+            return ActionRejection("bad_value", f"{incident.id} has no public update")
+        return None
+    notes = sum(entry.note is not None for entry in incident.timeline)
+    if notes >= MAX_NOTES:
+        return ActionRejection("too_many", f"{incident.id} has {notes} notes already")
+    return None
 
 
 def _validate_services(services: tuple[str, ...], incident: Incident) -> ActionRejection | None:
-    phases = {name: alert.phase for alert in alerts_of(incident) if (name := incident.service_of(alert))}
-    if unknown := [name for name in services if name not in phases]:
-        known = ", ".join(phases) or "none"
-        return ActionRejection("bad_value", f"{incident.id} has no service {unknown[0]!r}; it has {known}")
-    if all(phases[name] != "firing" for name in services):
+    """Return a rejection unless all these services are in the incident, and one of them fires."""
+    phases = {}
+    for alert in alerts_of(incident):
+        if service := incident.service_of(alert):
+            phases[service] = alert.phase
+    for service in services:
+        if service not in phases:
+            known = ", ".join(phases) or "none"
+            return ActionRejection("bad_value", f"{incident.id} has no service {service!r}; it has {known}")
+    if all(phases[service] != "firing" for service in services):
         return ActionRejection("not_open", f"nothing to acknowledge for {', '.join(services)}: pending or recovered")
     return None
 
@@ -146,6 +182,5 @@ def apply_to_stored_incident(incident: Incident, recorded: RecordedAction) -> In
     """
     action = recorded.action
     at = max([recorded.at, *(entry.at for entry in incident.timeline)])
-    names: dict[ActionKind, tuple[EventName, str]] = {**ANNOTATIONS, "resolve": ("closed", RESOLVED)}
-    event, reason = names.get(action.kind, ("acknowledged", "acknowledged"))
+    event, reason = _TIMELINE_ENTRIES[action.kind]
     return append_event(incident, event, at, reason, by=action.by, note=action.text or None)

@@ -3,47 +3,68 @@
 An *alert* is one service's part in an incident about checks. Any other incident is a single alert.
 """
 
-from dataclasses import dataclass
-from typing import Literal
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import Literal, Self
 
-OUTLASTED, RESTORED = "outlasted_cause", "restored"
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
+
+Phase = Literal["pending", "firing", "ended"]
+"""A ``pending`` alert's service is down, but not yet for as long as its ``page_after``."""
+
+WHOLE_INCIDENT = ""
+"""The ``service`` of an alert that is its whole incident."""
+
+FIRST_FAILURE = 0
+"""The failure with which an outage began. Its returns under the flapping rule are numbered from 1."""
+
+OUTLASTED = "outlasted_cause"
+"""The reason of a page for a service that still fails after the one that it needs has recovered."""
+RESTORED = "restored"
+"""The reason of a message for an alert that came from a backup, and still fails."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cause:
     """A needed service that had paged before an alert began. ``recovered_at`` is None while it fails."""
 
-    service: str
-    recovered_at: float | None = None
+    service: ServiceName
+    recovered_at: Timestamp | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlertStatus:
-    """One alert. ``service`` is empty if it is the whole incident.
+    """One alert.
 
-    * ``outage``: tells this failure from the service's earlier ones in the incident.
-    * ``pages``: how often it has called for a page. ``changes`` counts its other news, and ``reason`` is the latest's.
-    * ``paged_for``: the return that this outage last paged for, 0 for its beginning, or None if it has not paged.
-    * ``returns``: how often it has come back under the flapping rule.
-    * ``changed_at``: when it last paged, or entered its phase.
-    * ``unmuted_at``, ``restored_at``: the end of its mutes, and a restore. Each stays until a later probe has failed.
+    Pages and changes are counted, so that delivery can compare the counts with those that a destination was told.
     """
 
-    service: str = ""
-    phase: Literal["pending", "firing", "ended"] = "firing"
+    service: ServiceName = WHOLE_INCIDENT
+    phase: Phase = "firing"
     outage: tuple[int, int] = (0, 0)
+    """How often the incident was reopened, and how often the service failed in it before. Together they identify it."""
     pages: int = 0
+    """How often it has called for a page."""
     changes: int = 0
+    """How often it has had other news."""
     reason: str = ""
+    """The reason for its latest page or change."""
     paged_for: int | None = None
+    """The failure for which this outage last paged: ``FIRST_FAILURE`` or a return's number. None if it has not paged."""
     returns: int = 0
-    changed_at: float = 0.0
-    acknowledged_at: float | None = None
+    """How often it has come back under the flapping rule."""
+    changed_at: Timestamp = NEVER
+    """When it last paged, or entered its phase."""
+    acknowledged_at: Timestamp | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
-    unmuted_at: float | None = None
-    restored_at: float | None = None
+    """The ids of the silences, windows and other incidents that hold back its messages."""
+    unmuted_at: Timestamp | None = None
+    """When its mutes ended. It stays muted until a later probe has failed."""
+    restored_at: Timestamp | None = None
+    """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
+    """The needed services whose pages stand for its own."""
 
     @property
     def has_paged(self) -> bool:
@@ -51,6 +72,38 @@ class AlertStatus:
         return self.paged_for is not None
 
     @property
-    def is_audible(self) -> bool:
-        """True if it fires and is not muted."""
+    def is_acknowledged(self) -> bool:
+        """True if somebody has acknowledged its latest page."""
+        return self.acknowledged_at is not None
+
+    @property
+    def is_firing_unmuted(self) -> bool:
+        """True if it fires and is not muted, so that destinations should know of it."""
         return self.phase == "firing" and not self.muted_by
+
+    def with_page(self, reason: str, at: float, failure: int | None = None) -> Self:
+        """Return it calling for another page: for this ``failure``, or else for the one that it last paged for.
+
+        The acknowledgement ends, because it covered only what was known at the time.
+        """
+        if failure is None:
+            failure = self.paged_for or FIRST_FAILURE
+        return replace(
+            self,
+            pages=self.pages + 1,
+            paged_for=failure,
+            reason=reason,
+            changed_at=at,
+            acknowledged_at=None,
+            acknowledged_by=None,
+        )
+
+    def with_change(self, reason: str) -> Self:
+        """Return it calling for an update."""
+        return replace(self, changes=self.changes + 1, reason=reason)
+
+
+def last_acknowledged(alerts: Iterable[AlertStatus]) -> AlertStatus | None:
+    """Return the one of these alerts that was acknowledged last, or None if none of them was."""
+    acknowledged = [alert for alert in alerts if alert.is_acknowledged]
+    return max(acknowledged, key=lambda alert: alert.acknowledged_at or NEVER, default=None)

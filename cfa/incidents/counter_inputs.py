@@ -44,14 +44,14 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
         The incident must not start earlier than the cause or affect other operations. It must concern the cause's table
         or, if the cause names none, have a failure ratio that is not much larger.
         """
+        if incident.first_failure_at < self.began_at - MAX_LEAD_SECONDS:
+            return False
+        if not set(incident.operations) <= set(self.operations):
+            return False
+        if self.table is None:
+            return incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share
         table = incident.scope.get("table", "")
-        matching_names = {None, table, service_of(table), incident.scope.get("service")}
-        return (
-            incident.first_failure_at >= self.began_at - MAX_LEAD_SECONDS
-            and set(incident.operations) <= set(self.operations)
-            and self.table in matching_names
-            and (self.table is not None or incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share)
-        )
+        return self.table in (table, service_of(table), incident.scope.get("service"))
 
 
 ActionPosition = tuple[int, float]

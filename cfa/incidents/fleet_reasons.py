@@ -17,4 +17,5 @@ class FleetReason(StrEnum):
 
 
 FLEET_REASONS = frozenset(FleetReason)
-LOCATION_RECOVERED, LOCATION_REMOVED = "location_recovered", "location_removed"
+LOCATION_RECOVERED = "location_recovered"
+LOCATION_REMOVED = "location_removed"

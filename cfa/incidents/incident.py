@@ -11,10 +11,13 @@ from typing import Any, Self
 
 import msgspec
 
-from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, Phase
+from cfa.incidents.older_releases import infer_source
+from cfa.incidents.source import Source
 from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, Severity, TimelineEntry
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.troubles import TroubleKind
 
 CENTRE_CUT_OFF = "centre_cut_off"
@@ -26,9 +29,6 @@ FIGURES = "figures"
 MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
-INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
-"""Scope keys used only by incidents about the alarm engine itself."""
-
 FIRE_DRILL_PREFIX = "t-"
 """The id prefix of fire drills, which are left out of all lists, statistics and reports (``NOT LIKE 't-%'`` in SQL)."""
 
@@ -36,24 +36,59 @@ SEVERITY_ORDER: tuple[Severity, ...] = ("watch", "ticket", "page")
 """Severities in ascending order; an incident keeps the highest that it has reached."""
 
 
+Outage = tuple[float, float | None]
+"""The start and the end of a failure. The end is None while it lasts."""
+
+
 def with_table_alias(scope: Mapping[str, str]) -> dict[str, str]:
     """Return the scope with its ``service`` also under ``table``, so silences, routes and alerts match either key."""
-    return {**({"table": scope["service"]} if "service" in scope else {}), **scope}
+    if "service" in scope:
+        return {"table": scope["service"], **scope}
+    return dict(scope)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Incident(IncidentRecord):
-    """An incident in the engine. ``alerts`` is what triage has decided for each service (:func:`alerts_of`)."""
+    """An incident in the engine: its public fields, its ``source``, and the ``alerts`` that triage has added.
 
+    Read the alerts with :func:`alerts_of`, which also works for an incident that has not been through triage.
+    """
+
+    source: Source = Source.NOT_RECORDED
     alerts: tuple[AlertStatus, ...] = ()
+
+    def __post_init__(self) -> None:
+        # Incidents are loaded from snapshots, checkpoints and two tables. Converting here covers all of them.
+        if self.source is Source.NOT_RECORDED:
+            object.__setattr__(self, "source", infer_source(self))
 
     def service_of(self, alert: AlertStatus) -> str:
         """Return the service that one of its alerts is about, or "" if there is none."""
-        return alert.service or self.scope.get("service", "")
+        if alert.service == WHOLE_INCIDENT:
+            return self.scope.get("service", "")
+        return alert.service
+
+    def part_of(self, service: str | None) -> AffectedService | None:
+        """Return a service's part in it, or None if it has none."""
+        return _part_of(self, service)
 
     def returns_of(self, part: AffectedService | None) -> Returns | None:
         """Return the returns of a service's part, or else those of the job."""
-        return part.returns if part else self.job.returns if self.job else None
+        if part:
+            return part.returns
+        if self.job:
+            return self.job.returns
+        return None
+
+    def failing_since(self, part: AffectedService | None) -> float:
+        """Return the start of the latest failure of a service's part, or else of the incident as a whole."""
+        if returns := self.returns_of(part):
+            return returns.since
+        if part:
+            return part.since or self.first_failure_at
+        if self.job:
+            return self.job.since
+        return self.first_failure_at
 
     @property
     def ended_at(self) -> float | None:
@@ -63,18 +98,22 @@ class Incident(IncidentRecord):
         """
         if self.closed_at is None:
             return None
-        ends = [part.until for part in self.affected if part.until is not None]
-        if not ends and self.recovery is not None and self.recovery.successes:
-            ends = [self.recovery.last_failure_at]
-        return max(self.first_failure_at, min(self.closed_at, max(ends, default=self.closed_at)))
+        ends_of_parts = [part.until for part in self.affected if part.until is not None]
+        if ends_of_parts:
+            ended_at = max(ends_of_parts)
+        elif self.recovery is not None and self.recovery.successes:
+            ended_at = self.recovery.last_failure_at
+        else:
+            ended_at = self.closed_at
+        return max(self.first_failure_at, min(ended_at, self.closed_at))
 
     @property
     def duration_seconds(self) -> float | None:
         """The length of the latest outage as shown everywhere, or None while the incident is open."""
         return None if self.ended_at is None else self.ended_at - self.first_failure_at
 
-    def outages(self, service: str | None = None) -> list[tuple[float, float | None]]:
-        """Return the start and end of each outage, oldest first. The end is None while it lasts.
+    def outages(self, service: str | None = None) -> list[Outage]:
+        """Return its outages, oldest first.
 
         For one ``service`` of several that failed together, these are that service's own times.
         """
@@ -97,8 +136,8 @@ class Incident(IncidentRecord):
         for entry in self.timeline:
             if entry.event == "published":
                 updates.append(entry)
-            elif entry.event == "retracted":
-                del updates[-1:]
+            elif entry.event == "retracted" and updates:
+                updates.pop()
         return updates
 
     @property
@@ -114,12 +153,14 @@ class Incident(IncidentRecord):
     @property
     def is_internal(self) -> bool:
         """True if it is about the alarm engine itself rather than something monitored (:mod:`cfa.delivery.commit`)."""
-        return self.is_test or (self.category == "monitoring" and not INTERNAL_SCOPE_KEYS.isdisjoint(self.scope))
+        return self.source is Source.ENGINE
 
     @property
     def trouble(self) -> TroubleKind | None:
         """The kind of trouble that fivenines has itself, if the incident is about one."""
-        return TroubleKind(self.scope["trouble"]) if self.is_internal and "trouble" in self.scope else None
+        if self.is_internal and "trouble" in self.scope:
+            return TroubleKind(self.scope["trouble"])
+        return None
 
     @property
     def is_test(self) -> bool:
@@ -129,6 +170,7 @@ class Incident(IncidentRecord):
     def to_json(self) -> dict[str, Any]:
         """Return the public fields, using only JSON types."""
         value: dict[str, Any] = msgspec.to_builtins(self)
+        del value["source"]
         del value["alerts"]
         return value
 
@@ -149,52 +191,91 @@ class IncidentEvent:
 
 
 def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
-    """Return an incident's alerts. If triage has added none, each has the status of the incident as a whole."""
-    if incident.alerts and incident.state == "closed":  # it may have been closed outside triage
-        return tuple(replace(alert, phase="ended") for alert in incident.alerts)
-    return incident.alerts or tuple(_alert_of(incident, part) for part in incident.affected or (None,))
+    """Return an incident's alerts. If triage has added none, they are derived from the incident's own fields."""
+    if incident.alerts:
+        if incident.state == "closed":
+            # The engine closes an orphan without triage, so that its stored alerts still fire.
+            return tuple(replace(alert, phase="ended") for alert in incident.alerts)
+        return incident.alerts
+    if incident.affected:
+        return tuple(_alert_of_part(incident, part) for part in incident.affected)
+    return (_alert_of_whole(incident),)
 
 
-def _alert_of(incident: Incident, part: AffectedService | None) -> AlertStatus:
-    is_due, returns = part is None or part.was_due, incident.returns_of(part)
-    has_ended = incident.state == "closed" or (part is not None and part.state == "recovered")
-    has_paged = is_due and incident.paged_at is not None
-    has_updates = part is None and (incident.trouble is None or incident.trouble.notifies_each_report)
-    updates = [e.reason for e in incident.timeline if has_updates and e.event == "updated" and e.reason != FIGURES]
+def _alert_of_whole(incident: Incident) -> AlertStatus:
+    alert = _derived_alert(incident, None)
+    if incident.trouble and not incident.trouble.notifies_each_report:
+        return alert
+    for entry in incident.timeline:
+        if entry.event == "updated" and entry.reason != FIGURES:
+            alert = alert.with_change(entry.reason)
+    return alert
+
+
+def _alert_of_part(incident: Incident, part: AffectedService) -> AlertStatus:
+    alert = _derived_alert(incident, part)
+    if part.was_due:
+        return alert
+    # The incident's page and acknowledgement are another service's. This one has not been down for its page_after.
+    return replace(alert, pages=0, paged_for=None, acknowledged_at=None, acknowledged_by=None)
+
+
+def _derived_alert(incident: Incident, part: AffectedService | None) -> AlertStatus:
+    has_paged = incident.paged_at is not None
+    returns = incident.returns_of(part)
     return AlertStatus(
-        service=part.service if part else "",
-        phase="ended" if has_ended else "firing" if is_due else "pending",
+        service=part.service if part else WHOLE_INCIDENT,
+        phase=_phase_of(incident, part),
         outage=(len(incident.earlier), len(part.earlier) if part else 0),
-        pages=int(has_paged),
-        changes=len(updates),
-        reason=updates[-1] if updates else incident.reason,
-        paged_for=0 if has_paged else None,
+        pages=1 if has_paged else 0,
+        reason=incident.reason,
+        paged_for=FIRST_FAILURE if has_paged else None,
         returns=returns.count if returns else 0,
-        changed_at=incident.closed_at or incident.paged_at or 0.0,
-        acknowledged_at=incident.acknowledged_at if is_due else None,
-        acknowledged_by=incident.acknowledged_by if is_due else None,
+        changed_at=incident.closed_at or incident.paged_at or NEVER,
+        acknowledged_at=incident.acknowledged_at,
+        acknowledged_by=incident.acknowledged_by,
         muted_by=incident.muted_by,
     )
+
+
+def _phase_of(incident: Incident, part: AffectedService | None) -> Phase:
+    if incident.state == "closed":
+        return "ended"
+    if part is None:
+        return "firing"
+    if part.state == "recovered":
+        return "ended"
+    return "firing" if part.was_due else "pending"
 
 
 def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Incident:
     """Return the ``current`` version of an incident if only its figures have changed, and else the incident itself."""
     newer = current.get(incident.id, incident)
-    outlines = [(each.state, [(part.service, part.state) for part in each.affected]) for each in (incident, newer)]
-    return newer if outlines[0] == outlines[1] else incident
+    if newer.state == incident.state and _states_of_parts(newer) == _states_of_parts(incident):
+        return newer
+    return incident
 
 
-def outages_in(episode: Episode | Incident, service: str | None = None) -> list[tuple[float, float | None]]:
+def _states_of_parts(incident: Incident) -> list[tuple[str, str]]:
+    return [(part.service, part.state) for part in incident.affected]
+
+
+def outages_in(episode: Episode | Incident, service: str | None = None) -> list[Outage]:
     """Return the outages of an earlier episode, or of an incident's latest. A ``service`` may have none, or several."""
     if episode.closed_reason == CENTRE_CUT_OFF:
         return []
     ended_at = episode.ended_at or episode.closed_at
-    own = next((part for part in episode.affected if part.service == service), None)
-    if service and own is None and episode.affected and isinstance(episode, Episode):
-        return []  # it joined later
-    if own is None or own.since is None or len(episode.affected) == 1:
-        return [(episode.first_failure_at, ended_at)]
-    return [*own.earlier, (own.since, own.until or ended_at)]
+    part = _part_of(episode, service)
+    joined_in_later_episode = isinstance(episode, Episode) and service and episode.affected and part is None
+    if joined_in_later_episode:
+        return []
+    if part is not None and part.since is not None and len(episode.affected) > 1:
+        return [*part.earlier, (part.since, part.until or ended_at)]
+    return [(episode.first_failure_at, ended_at)]
+
+
+def _part_of(episode: Episode | Incident, service: str | None) -> AffectedService | None:
+    return next((part for part in episode.affected if part.service == service), None)
 
 
 def once_in_years(log_years: float) -> float:

@@ -14,7 +14,8 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.incident import FIRE_DRILL_PREFIX, SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.source import Source
 from cfa.incidents.timeline import with_entry
 from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.incident import (
@@ -111,6 +112,7 @@ def transition(state: AlarmState, signal: AlarmSignal, *, paged: bool) -> Transi
 class IncidentDetails(TypedDict):
     """The descriptive fields of an :class:`Incident`, as supplied by its detector."""
 
+    source: Source
     scope: dict[str, str]
     operations: tuple[str, ...]
     side: Side
@@ -148,10 +150,14 @@ def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> st
     be confused with another (``shop.orders``, ``shop-orders``).
     """
     stamp = dt.datetime.fromtimestamp(opened_at, tz=dt.UTC).strftime("%Y%m%d-%H%M%S")
-    parts = [*(part for item in scope.items() for part in item), *([key] if key else [])]
+    parts = [part for item in scope.items() for part in item]
+    if key:
+        parts.append(key)
     slug = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
-    if len(slug) > MAX_SCOPE_CHARACTERS or not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts):
-        slug = f"{slug[:MAX_SCOPE_CHARACTERS]}-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]}"
+    is_ambiguous = not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts)
+    if is_ambiguous or len(slug) > MAX_SCOPE_CHARACTERS:
+        digest = hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
+        slug = f"{slug[:MAX_SCOPE_CHARACTERS]}-{digest}"
     return f"i-{stamp}-{slug}"
 
 
@@ -178,7 +184,7 @@ def with_details(old: Incident, details: IncidentDetails, severity: Severity = "
 def _new_incident(detection: Detection, details: IncidentDetails) -> Incident:
     name = incident_id(detection.at, details["scope"], detection.key)
     if details.get("category") == "fire_drill":
-        name = f"t{name[1:]}"
+        name = FIRE_DRILL_PREFIX + name.removeprefix("i-")
     severity = SEVERITIES.get(detection.signal, "watch")
     return Incident(id=name, severity=severity, opened_at=detection.at, reason=detection.reason, **details)
 
@@ -203,30 +209,31 @@ def apply_detection(
     old: Incident | None, state: AlarmState, detection: Detection, *, by: str | None = None
 ) -> tuple[AlarmState, list[IncidentEvent]]:
     """Return the next state and the events for a detection; the last event holds the resulting incident."""
-    after = transition(state, detection.signal, paged=old is not None and old.paged_at is not None)
+    has_paged = old is not None and old.paged_at is not None
+    after = transition(state, detection.signal, paged=has_paged)
     if not after.events:
         return after.state, []
     if old is None:
         assert detection.details is not None
         incident = _new_incident(detection, detection.details)
+    elif detection.details:
+        incident = with_details(old, detection.details, SEVERITIES.get(detection.signal, "watch"))
     else:
-        incident = (
-            with_details(old, detection.details, SEVERITIES.get(detection.signal, "watch"))
-            if detection.details
-            else old
-        )
-        if "paged" in after.events:
-            incident = replace(incident, reason=detection.reason)
+        incident = old
+    if "paged" in after.events:
+        incident = replace(incident, reason=detection.reason)
     events: list[IncidentEvent] = []
-    for event in after.events:
-        events.append(append_event(incident, event, detection.at, detection.reason, by=by))
-        incident = events[-1].incident
+    for name in after.events:
+        event = append_event(incident, name, detection.at, detection.reason, by=by)
+        events.append(event)
+        incident = event.incident
     return after.state, events
 
 
 def open_incident(detection: Detection, *, by: str | None = None) -> list[IncidentEvent]:
     """Open a new incident and return its events."""
-    return apply_detection(None, AlarmState.OK, detection, by=by)[1]
+    _, events = apply_detection(None, AlarmState.OK, detection, by=by)
+    return events
 
 
 def warning_example(at: float, reason: str, subject: str, detail: str | None = None) -> FailureExample:
@@ -238,8 +245,10 @@ def internal_problem_details(
     scope: dict[str, str], since: float, summary: str, error: str | None = None
 ) -> IncidentDetails:
     """Return the details for an incident about a problem in the alarm engine itself. Its example holds the ``error``."""
-    examples = (warning_example(since, "internal_error", next(iter(scope.values())), error),) if error else ()
+    subject = next(iter(scope.values()))
+    examples = (warning_example(since, "internal_error", subject, error),) if error else ()
     return IncidentDetails(
+        source=Source.ENGINE,
         scope=scope,
         category="monitoring",
         operations=(),
@@ -252,7 +261,8 @@ def internal_problem_details(
 
 def close_incident(incident: Incident, at: float, reason: str) -> IncidentEvent:
     """Close an incident and return the event."""
-    return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.CLEAR, reason, at))[1][0]
+    _, (closed,) = apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.CLEAR, reason, at))
+    return closed
 
 
 def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:

@@ -5,7 +5,6 @@ Triage forgets a window a day after its end, but the status page must still know
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from math import inf
 
 import msgspec
 
@@ -49,46 +48,61 @@ class MaintenanceLog:
         self.applied = 0
         self.notices: dict[str, Notice] = {}
         self._created: dict[int, tuple[float, Mute]] = {}
+        """The time of creation and the mute of each maintenance, by the number of the action that created it."""
         self._numbers: dict[str, int] = {}
         """The latest action that created each mute id. Clients may reuse the id of an ended mute."""
 
     def extend(self, journal: Iterable[RecordedAction]) -> None:
         """Read further actions, in order."""
         for recorded in journal:
-            action, self.applied = recorded.action, recorded.number
+            self.applied = recorded.number
+            action = recorded.action
             if action.mute is not None:
-                self._numbers[action.subject] = recorded.number
-                if action.mute.kind == "maintenance":
-                    self._created[recorded.number] = (recorded.at, action.mute)
-            elif action.kind == "expire" and (number := self._numbers.get(action.subject)) in self._created:
-                created_at, mute = self._created[number]
-                self._created[number] = (created_at, replace(mute, expired_at=recorded.at))
+                self._add_mute(action.mute, recorded)
+            elif action.kind == "expire":
+                self._end_mute(action.subject, recorded.at)
             elif action.kind == "notice":
-                self.notices[action.subject] = Notice(
-                    id=action.subject,
-                    text=action.text,
-                    services=action.services,
-                    author=action.by,
-                    posted_at=recorded.at,
-                )
-            elif action.kind == "end_notice" and (notice := self.notices.get(action.subject)):
-                self.notices[notice.id] = msgspec.structs.replace(notice, ended_at=recorded.at)
+                self._add_notice(recorded)
+            elif action.kind == "end_notice":
+                self._end_notice(action.subject, recorded.at)
+
+    def _add_mute(self, mute: Mute, recorded: RecordedAction) -> None:
+        # A silence is noted too. If it reuses the id of a window, its end must not be taken for the window's.
+        self._numbers[recorded.action.subject] = recorded.number
+        if mute.kind == "maintenance":
+            self._created[recorded.number] = (recorded.at, mute)
+
+    def _end_mute(self, mute_id: str, at: float) -> None:
+        number = self._numbers.get(mute_id)
+        if number in self._created:
+            created_at, mute = self._created[number]
+            self._created[number] = (created_at, replace(mute, expired_at=at))
+
+    def _add_notice(self, recorded: RecordedAction) -> None:
+        action = recorded.action
+        self.notices[action.subject] = Notice(
+            id=action.subject, text=action.text, services=action.services, author=action.by, posted_at=recorded.at
+        )
+
+    def _end_notice(self, notice_id: str, at: float) -> None:
+        if notice := self.notices.get(notice_id):
+            self.notices[notice_id] = msgspec.structs.replace(notice, ended_at=at)
 
     def windows(self, since: float, at: float) -> list[Window]:
         """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""
-        windows = [
-            window
-            for number, (created_at, mute) in self._created.items()
-            if mute.over_at > since
-            for window in _occurrences(mute, number, created_at, since, at)
-        ]
+        windows: list[Window] = []
+        for number, (created_at, mute) in self._created.items():
+            if mute.over_at > since:
+                windows += _occurrences(mute, number, max(created_at, since), at)
         return sorted(windows, key=lambda window: (window.start, window.number))
 
 
-def _occurrences(mute: Mute, number: int, created_at: float, since: float, at: float) -> Iterator[Window]:
-    announced_at = max(created_at, since)
+def _occurrences(mute: Mute, number: int, since: float, at: float) -> Iterator[Window]:
+    """Yield the window that is current or next at ``since``, and its repetitions that were announced by ``at``."""
+    announced_at = since
     while True:
-        current = mute.window(announced_at + 0.001)  # past the previous end, whatever the rounding
+        # Look a moment past the end of the previous window, so that rounding cannot find the same one again.
+        current = mute.window(announced_at + 0.001)
         yield Window(
             mute=mute,
             number=number,
@@ -97,6 +111,6 @@ def _occurrences(mute: Mute, number: int, created_at: float, since: float, at: f
             planned_end=current.ends_at,
             end=min(current.ends_at, mute.over_at),
         )
-        announced_at = current.ends_at if mute.repeat else inf
-        if announced_at > at or announced_at >= mute.over_at:
+        announced_at = current.ends_at
+        if not mute.repeat or announced_at > at or announced_at >= mute.over_at:
             return

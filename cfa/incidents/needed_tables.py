@@ -7,49 +7,67 @@ explains only a failure that began with it, or a later one that is not much wors
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
+from cfa.incidents.source import Source
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import STORE, service_of
 from fivenines_core.wire.incident import AffectedService
 
-SAME_TIME_SECONDS, MAX_INTERVAL_SECONDS = 10.0, 120.0
+SAME_TIME_SECONDS = 10.0
 """Two failures begin together if they are this close, plus the time until the service's next probe or run."""
+MAX_INTERVAL_SECONDS = 120.0
+"""The most time that is allowed for that next probe or run."""
 MAX_WAIT_SECONDS = 30.0
 """A page waits for that of the failing tables until at most this long after its own first failure."""
 
 
 def owner_of_table(table: str, inventory: Inventory) -> str:
-    """Return the name under which services need a table, or "" if the user has given that name to another service."""
-    return service_of(table) or ("" if STORE in inventory.services else STORE)
+    """Return the name under which services need a table, or "" if they cannot need it."""
+    if service := service_of(table):
+        return service
+    # Tables without a service go by the name "store", unless the user has given that name to a service of their own.
+    return "" if STORE in inventory.services else STORE
 
 
 def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) -> set[str]:
     """Return the services that fail in an alert. One about a zone or an endpoint has those of its tables."""
     if service := incident.service_of(alert):
         return {service}
-    if incident.category != "availability" or {"observer", "observer_zone"} & incident.scope.keys():
+    is_about_canaries = "observer" in incident.scope or "observer_zone" in incident.scope
+    if incident.category != "availability" or is_about_canaries:
         return set()
     owners = {owner_of_table(table, inventory) for table in incident.blast_radius.tables}
-    return owners if incident.reasons else owners & {STORE}  # the counters of one route do not stand for its service
-
-
-def failing_since(incident: Incident, part: AffectedService | None) -> float:
-    """Return the start of an alert's latest failure."""
-    latest = incident.returns_of(part) or part or incident.job
-    return (latest.since if latest else None) or incident.first_failure_at
+    if incident.source is Source.COUNTERS:
+        # The failures of one route do not stand for the service that it belongs to.
+        return owners & {STORE}
+    return owners
 
 
 def can_explain(cause: Incident, incident: Incident, part: AffectedService | None, inventory: Inventory) -> bool:
-    """Return whether a needed service's incident fits an alert. One about its checks, job or own counters always does."""
-    is_probed, is_whole = bool(cause.reasons), "service" in cause.scope
-    if cause.affected or (is_whole and not is_probed):
+    """Return whether the incident of a needed service, the ``cause``, fits the failure of an alert."""
+    is_of_whole_service = "service" in cause.scope
+    if cause.source in (Source.CHECKS, Source.JOB):
         return True
-    checks = inventory.services[part.service].checks.values() if part and part.service in inventory.services else ()
-    interval = min(
-        [MAX_INTERVAL_SECONDS, *(check.interval_seconds for check in checks if part and check.id in part.checks)]
-    )
-    delay = failing_since(incident, part) - cause.first_failure_at
-    if delay <= SAME_TIME_SECONDS + interval:
-        return delay >= -SAME_TIME_SECONDS
+    if cause.source is Source.COUNTERS and is_of_whole_service:
+        return True
+
+    seconds_later = incident.failing_since(part) - cause.first_failure_at
+    if seconds_later < -SAME_TIME_SECONDS:
+        return False
+    if seconds_later <= SAME_TIME_SECONDS + _probe_interval(part, inventory):
+        return True
+
+    # The service survived the start of the cause. Only probes say how much of the store fails, to compare with.
+    if cause.source is Source.COUNTERS:
+        return False
     own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
-    extent = 1.0 if is_whole else cause.blast_radius.share_of_operations
-    return is_probed and own_ratio < MAX_RATIO_FACTOR * cause.evidence.share * extent
+    share_of_store = 1.0 if is_of_whole_service else cause.blast_radius.share_of_operations
+    return own_ratio < MAX_RATIO_FACTOR * cause.evidence.share * share_of_store
+
+
+def _probe_interval(part: AffectedService | None, inventory: Inventory) -> float:
+    """Return the shortest interval of a service's failing checks, but at most ``MAX_INTERVAL_SECONDS``."""
+    intervals = [MAX_INTERVAL_SECONDS]
+    if part and part.service in inventory.services:
+        checks = inventory.services[part.service].checks.values()
+        intervals += [check.interval_seconds for check in checks if check.id in part.checks]
+    return min(intervals)

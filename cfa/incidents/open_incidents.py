@@ -3,7 +3,7 @@
 A *detection* is a detector's report that a problem has begun, changed or ended, such as an expiring certificate.
 """
 
-from typing import Any
+from typing import Any, TypedDict
 
 import msgspec
 
@@ -11,6 +11,13 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmState, Detection, apply_detection
 
 MAX_CLOSED_KEPT = 40
+
+
+class StoredIncidents(TypedDict):
+    """The form of :class:`OpenIncidents` in a snapshot."""
+
+    open: dict[str, Incident]
+    closed: list[Incident]
 
 
 class OpenIncidents:
@@ -24,19 +31,21 @@ class OpenIncidents:
         """Apply a detection and return the resulting events; there are none if it changes nothing."""
         key = key or detection.key
         old = self.open.get(key)
-        _, events = apply_detection(old, AlarmState.OK if old is None else AlarmState.ALARM, detection)
-        for event in events:
-            self.open[key] = event.incident
-        if events and events[-1].incident.state == "closed":
-            self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], self.open.pop(key)]
+        state = AlarmState.OK if old is None else AlarmState.ALARM
+        _, events = apply_detection(old, state, detection)
+        if not events:
+            return []
+        incident = events[-1].incident
+        if incident.state == "open":
+            self.open[key] = incident
+        else:
+            del self.open[key]
+            self.closed = [*self.closed, incident][-MAX_CLOSED_KEPT:]
         return events
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> StoredIncidents:
         """Return the state to store in a snapshot."""
-        return {
-            "open": {key: incident.to_json() for key, incident in self.open.items()},
-            "closed": [incident.to_json() for incident in self.closed],
-        }
+        return StoredIncidents(open=self.open, closed=self.closed)
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""

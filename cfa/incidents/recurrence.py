@@ -6,23 +6,32 @@ change, and a time that occurs twice means its first occurrence. Every window la
 
 from datetime import datetime, timedelta
 from functools import lru_cache
-from itertools import count
 from typing import Literal
 from zoneinfo import ZoneInfo
 
 Repeat = Literal["daily", "weekdays", "weekly"]
 DAYS_APART: dict[Repeat, int] = {"daily": 1, "weekdays": 1, "weekly": 7}
+_FRIDAY = 5
 
 
 def start_after(first: float, repeat: Repeat, zone: str, at: float) -> float:
-    """Return the start of the first window that begins after ``at``."""
-    days = count(max(0, int((at - first) // 86_400) - 1))
-    return next(start for day in days if (start := _start_on_day(first, repeat, zone, day)) is not None and start > at)
+    """Return the start of the first window that begins after ``at``. The series begins with a window at ``first``."""
+    # Begin a day early, because a day on which the clocks change does not have 24 hours.
+    days = max(0, int((at - first) // 86_400) - 1)
+    while True:
+        start = _start_on_day(first, repeat, zone, days)
+        if start is not None and start > at:
+            return start
+        days += 1
 
 
 @lru_cache(maxsize=16_384)
 def _start_on_day(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
+    """Return the start of the window that lies so many ``days`` after the first, or None if that day has none."""
     local = datetime.fromtimestamp(first, ZoneInfo(zone)) + timedelta(days=days)
-    if days % DAYS_APART[repeat] or (repeat == "weekdays" and local.isoweekday() > 5):
+    if days % DAYS_APART[repeat] != 0:
         return None
-    return local.timestamp() if days else first
+    if repeat == "weekdays" and local.isoweekday() > _FRIDAY:
+        return None
+    # The first window keeps the time that it was given, even if that is the second occurrence of a local time.
+    return first if days == 0 else local.timestamp()

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from cfa.incidents.incident import Incident
 
 NO_LONGER_WATCHED = "no_longer_watched"
+"""The reason for closing an incident whose service, check or endpoint was removed."""
 NO_RECENT_RESULTS = "no_recent_results"
 """The reason for closing a ticket whose warnings were neither repeated nor disproved."""
 IN_FLIGHT_SECONDS = 3.0
@@ -23,9 +24,13 @@ def is_removed(incident: Incident, full_scope: Mapping[str, str], removed: Mappi
     """
 
     def was_removed(name: str) -> bool:
-        return name in removed and incident.first_failure_at < removed[name] + IN_FLIGHT_SECONDS <= at
+        if name not in removed:
+            return False
+        last_result_at = removed[name] + IN_FLIGHT_SECONDS
+        return incident.first_failure_at < last_result_at <= at
 
-    if names := [f"{key}={full_scope[key]}" for key in ("service", "endpoint") if key in full_scope]:
-        return any(map(was_removed, names))
-    endpoints = incident.blast_radius.endpoints if incident.blast_radius else ()
-    return bool(endpoints) and all(was_removed(f"endpoint={name}") for name in endpoints)
+    names = [f"{key}={full_scope[key]}" for key in ("service", "endpoint") if key in full_scope]
+    if names:
+        return any(was_removed(name) for name in names)
+    endpoints = incident.blast_radius.endpoints
+    return bool(endpoints) and all(was_removed(f"endpoint={endpoint}") for endpoint in endpoints)

@@ -10,19 +10,21 @@ def matches_search(incident: Incident, text: str) -> bool:
     words = _normalize(text).split()
     if not words:
         return True
-    fields = [
-        *(incident.id, incident.summary, incident.finding, *incident.scope.values(), *incident.reasons),
-        *(*incident.blast_radius.tables, *incident.blast_radius.endpoints),
-        *(
-            part
-            for example in incident.examples
-            for part in (example.address, example.asked, example.status, example.detail, example.request_id)
-        ),
-        *(example.body for example in incident.examples),
-        *(part for entry in incident.timeline for part in (entry.by, entry.note)),
-    ]
-    haystack = _normalize(" ".join(str(part) for part in fields if part))
-    return all(word in haystack for word in words)
+    searched = _normalize(" ".join(_searched_texts(incident)))
+    return all(word in searched for word in words)
+
+
+def _searched_texts(incident: Incident) -> list[str]:
+    values: list[object] = [incident.id, incident.summary, incident.finding]
+    values += incident.scope.values()
+    values += incident.reasons.keys()
+    values += incident.blast_radius.tables
+    values += incident.blast_radius.endpoints
+    for example in incident.examples:
+        values += [example.address, example.asked, example.status, example.detail, example.request_id, example.body]
+    for entry in incident.timeline:
+        values += [entry.by, entry.note]
+    return [str(value) for value in values if value]
 
 
 def _normalize(text: str) -> str:

@@ -10,7 +10,7 @@ notifies at once.
 
 import glob
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from math import inf
@@ -20,7 +20,8 @@ from typing import Literal, Self
 from cfa.incidents.incident import SEVERITY_ORDER, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.model.subject import service_of
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.incident import AffectedService, Severity
+from fivenines_core.wire.marks import MuteScope, Timestamp
 
 MuteKind = Literal["silence", "maintenance"]
 
@@ -56,39 +57,41 @@ KEPT_AFTER_SECONDS = 86_400.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mute:
-    """A silence or a maintenance window, active during ``[starts_at, ends_at)`` unless it is ended early.
-
-    ``scope`` maps scope keys to shell patterns (``*``, ``?``); an empty scope matches everything. The value of
-    ``service`` may list several patterns, separated by commas. ``operations`` limits the mute to incidents that affect
-    only these operations (``read``, ``write``). ``severity`` is the highest severity muted. With ``exclude``, a window's
-    downtime does not count. ``exclusion`` is the number of the collector's record that also sets its probes aside.
-    With ``repeat``, the start and end describe the first window, which recurs at the same local time in ``time_zone``
-    until the mute is ended. ``comment`` is private, and the status page shows a window's ``public_message``.
-    ``needs`` has what other services needed of an excluded window's when it was added, so that past figures stay.
-    """
+    """A silence or a maintenance window, active during ``[starts_at, ends_at)`` unless it is ended early."""
 
     id: str
     kind: MuteKind
-    scope: dict[str, str]
+    scope: MuteScope
+    """Shell patterns (``*``, ``?``) by scope key. ``service`` may list several, with commas. Empty means everything."""
     operations: tuple[str, ...] = ()
+    """If set, it covers only incidents that affect no other operations than these (``read``, ``write``)."""
     severity: Severity = "page"
-    starts_at: float
-    ends_at: float
+    """The highest severity that it mutes."""
+    starts_at: Timestamp
+    ends_at: Timestamp
     author: str
     comment: str = ""
+    """A private remark. Customers see only the ``public_message``."""
     exclude: bool = False
+    """True if the downtime in the window does not count."""
     exclusion: int | None = None
-    expired_at: float | None = None
+    """The number of the collector's record that sets the window's probes aside too."""
+    expired_at: Timestamp | None = None
     expired_by: str | None = None
     repeat: Repeat | None = None
+    """If set, the start and end are those of the first window. It recurs at that local time until the mute is ended."""
     time_zone: str | None = None
     public_message: str = ""
     needs: dict[str, list[str]] = field(default_factory=dict)
+    """What other services needed of an excluded window's when it was added. A later change alters no past figure."""
 
     @property
     def over_at(self) -> float:
         """The time at which it ends or was ended; infinite for a repeating window that has not been ended."""
-        return min(inf if self.repeat else self.ends_at, inf if self.expired_at is None else self.expired_at)
+        planned_end = inf if self.repeat else self.ends_at
+        if self.expired_at is None:
+            return planned_end
+        return min(planned_end, self.expired_at)
 
     def window(self, at: float) -> Self:
         """Return this mute with the times of the window that contains ``at``, or else of the next one."""
@@ -124,9 +127,41 @@ class Mute:
         return self.covers(full_scope)
 
 
+ExpandScope = Callable[[Mapping[str, str]], Mapping[str, str]]
+"""A function that adds the enclosing scopes to a scope, as :func:`expand_scope` does."""
+
+
+def active_mutes(mutes: Mapping[str, Mute], at: float) -> list[Mute]:
+    """Return the mutes that are active at ``at``, each with the times of its current window."""
+    return [mute.window(at) for mute in mutes.values() if mute.is_active(at)]
+
+
+def ids_covering(
+    mutes: Sequence[Mute],
+    scope: Mapping[str, str],
+    severity: Severity,
+    operations: Collection[str],
+    expand: ExpandScope,
+) -> list[str]:
+    """Return the ids of the mutes that cover an incident with this scope, severity and operations."""
+    if not mutes:
+        return []  # expanding a scope takes time, and usually nothing is muted
+    full_scope = expand(scope)
+    return [mute.id for mute in mutes if mute.applies_to(severity, operations, full_scope)]
+
+
+def ids_covering_part(
+    mutes: Sequence[Mute], part: AffectedService, severity: Severity, expand: ExpandScope
+) -> list[str]:
+    """Return the ids of the mutes that cover one service's part in an incident about checks. A check counts as a read."""
+    return ids_covering(mutes, {"service": part.service, **part.scope}, severity, ("read",), expand)
+
+
 def patterns_in(key: str, value: str) -> list[str]:
     """Return the patterns in one value of a mute's scope. Commas outside brackets separate those of ``service``."""
-    return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)] if key == "service" else [value]
+    if key != "service":
+        return [value]
+    return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)]
 
 
 def exact_services(names: Collection[str]) -> str:
@@ -150,7 +185,10 @@ def expand_scope(
     """
     owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
     service = owner or service_of(scope.get("table", ""))
-    full_scope = with_table_alias({"region": region, **({"service": service} if service else {}), **scope})
+    enclosing = {"region": region}
+    if service:
+        enclosing["service"] = service
+    full_scope = with_table_alias({**enclosing, **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:
             full_scope.setdefault("zone", zones[scope[key]])

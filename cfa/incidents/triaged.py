@@ -1,111 +1,106 @@
 """Keep what triage adds to one incident, and merge it into the view that people and delivery get (pure)."""
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any, Self
 
 import msgspec
 
-from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowledged
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
+from cfa.incidents.older_releases import status_of_whole_incident
 from cfa.incidents.timeline import with_entry
 from fivenines_core.wire.incident import AffectedService, EventName, TimelineEntry
+from fivenines_core.wire.marks import NEVER, Timestamp
 
 
-@dataclass(slots=True, kw_only=True)
-class ManualClose:
+class ManualClose(msgspec.Struct, kw_only=True):
     """The time, operator and note of a manual close."""
 
-    at: float
+    at: Timestamp
     by: str
     note: str | None
 
 
-@dataclass(slots=True, kw_only=True)
-class TriagedIncident:
-    """The triage state of one incident.
-
-    * ``incident``: the detector's latest version, without anything that operators added.
-    * ``alerts``: one for each of its parts, in their order, or one for the whole.
-    * ``told_at``: the time of its latest page.
-    * ``hushed``: the times of the detector's pages that a mute held back.
-    * ``entries``: the timeline entries added by triage.
-    * ``signatures``: the records of operators closing the incident by hand.
-    """
+class TriagedIncident(msgspec.Struct, kw_only=True):
+    """The triage state of one incident. Three fields are stored under their released names."""
 
     incident: Incident
-    alerts: list[AlertStatus] = field(default_factory=list)
-    told_at: float | None = None
-    hushed: list[float] = field(default_factory=list)
-    entries: list[TimelineEntry] = field(default_factory=list)
-    signatures: list[ManualClose] = field(default_factory=list)
+    """The detector's latest version, without anything that operators added."""
+    alerts: list[AlertStatus] = []
+    """One for each of its parts, in their order, or one for the whole."""
+    paged_at: Timestamp | None = msgspec.field(default=None, name="told_at")
+    """The time of its latest page. The detector's own ``paged_at`` only says when it asked for one."""
+    held_back_pages: list[Timestamp] = msgspec.field(default_factory=list, name="hushed")
+    """The times at which the detector asked for a page, and none was due."""
+    entries: list[TimelineEntry] = []
+    """The timeline entries added by triage."""
+    manual_closes: list[ManualClose] = msgspec.field(default_factory=list, name="signatures")
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Self:
-        """Restore a stored one. Up to snapshot 12, acknowledgement and mutes were kept for the incident as a whole."""
+        """Restore one from a decoded snapshot."""
         triaged = msgspec.convert(stored, cls)
-        if not triaged.alerts:
-            fields: dict[str, Any] = {name: stored.get(name) for name in ("acknowledged_at", "acknowledged_by")}
-            paged_at = triaged.told_at if triaged.incident.paged_at else None
-            whole = replace(triaged.incident, paged_at=paged_at, muted_by=tuple(stored.get("muted_by", ())), **fields)
-            triaged.alerts = list(alerts_of(whole))
+        is_from_older_release = not triaged.alerts
+        if is_from_older_release:
+            triaged.alerts = list(alerts_of(replace(triaged.incident, **status_of_whole_incident(stored))))
         return triaged
 
+    # --- Alerts ---
+
     def update(self, incident: Incident, at: float) -> None:
-        """Take the detector's new version. A service's next outage keeps only the count of its pages and changes."""
-        if len(incident.earlier) != len(self.incident.earlier):
-            self.told_at = None
-        known, self.incident, self.alerts = {alert.service: alert for alert in self.alerts}, incident, []
-        for new in alerts_of(incident):
-            old = known.get(new.service) or AlertStatus(service=new.service, outage=new.outage)
-            if old.outage != new.outage:
-                old = AlertStatus(service=new.service, outage=new.outage, pages=old.pages, changes=old.changes)
-            is_changed = new.phase != old.phase or not old.changed_at
-            changed_at = at if is_changed else old.changed_at
-            self.alerts.append(replace(old, phase=new.phase, returns=new.returns, changed_at=changed_at))
+        """Take the detector's new version of the incident."""
+        known = {alert.service: alert for alert in self.alerts}
+        alerts = [_updated_alert(known.get(detected.service), detected, at) for detected in alerts_of(incident)]
+        was_reopened = len(incident.earlier) != len(self.incident.earlier)
+        if was_reopened:
+            self.paged_at = None
+        self.incident = incident
+        self.alerts = alerts
 
-    def alerts_with_parts(self) -> Iterator[tuple[AlertStatus, AffectedService | None]]:
-        """Yield each alert with its service's part, or with None if it is the whole incident."""
-        return zip(self.alerts, self.incident.affected or (None,), strict=True)
-
-    def call_for_page(self, part: AffectedService | None) -> int | None:
-        """Return what the detector pages for: 0 for an outage, the number of a return that has lasted, or None."""
-        if self.incident.paged_at is None or (part and not part.was_due):
-            return None
-        returns = self.incident.returns_of(part)
-        return 0 if returns is None else returns.lasting or None
-
-    def is_first_page(self, paging: Sequence[tuple[AlertStatus, AlertStatus]]) -> bool:
-        """Return whether no open alert had paged before the ``paging`` ones."""
-        return sum(alert.phase == "firing" and alert.has_paged for alert in self.alerts) == len(paging)
+    def alerts_with_parts(self) -> list[tuple[AlertStatus, AffectedService | None]]:
+        """Return each alert with its service's part, or with None if it is the whole incident."""
+        if self.incident.affected:
+            return list(zip(self.alerts, self.incident.affected, strict=True))
+        return [(alert, None) for alert in self.alerts]
 
     @property
     def muted_by(self) -> tuple[str, ...]:
-        """The mutes of the alerts, if each of them has one."""
-        alerts = [alert for alert in self.alerts if alert.phase != "ended"] or self.alerts
-        is_muted = all(alert.muted_by for alert in alerts)
-        return tuple(sorted({name for alert in alerts for name in alert.muted_by})) if is_muted else ()
+        """The mutes of the incident as a whole. It is muted only if all open alerts are, or at its end all alerts."""
+        open_alerts = [alert for alert in self.alerts if alert.phase != "ended"]
+        alerts = open_alerts or self.alerts
+        if not all(alert.muted_by for alert in alerts):
+            return ()
+        return tuple(sorted({name for alert in alerts for name in alert.muted_by}))
+
+    # --- The timeline ---
 
     def acknowledge(self, at: float, by: str, note: str | None, services: Sequence[str]) -> IncidentEvent:
         """Acknowledge the alerts that fire now, of ``services`` or of all. One that is pending is not covered."""
         firing = [alert.service for alert in self.alerts if alert.phase == "firing"]
-        covered = [name for name in firing if not name or not services or name in services]  # "" is the whole incident
+        covered = firing
+        if services:
+            covered = [service for service in firing if service in services or service == WHOLE_INCIDENT]
         self.alerts = [
             replace(alert, acknowledged_at=at, acknowledged_by=by) if alert.service in covered else alert
             for alert in self.alerts
         ]
-        return self.record("acknowledged", at, "acknowledged", by, note, services=covered if covered != firing else ())
+        # The timeline names the services only if others were left out.
+        named = () if covered == firing else covered
+        return self.record("acknowledged", at, "acknowledged", by, note, services=named)
 
-    def sign(self, at: float, by: str, note: str | None) -> None:
+    def record_manual_close(self, at: float, by: str, note: str | None) -> None:
         """Record who resolves the incident by hand, to show in the timeline's closing entry."""
-        self.signatures.append(ManualClose(at=at, by=by, note=note))
+        self.manual_closes.append(ManualClose(at=at, by=by, note=note))
 
-    def record_page(self, at: float, reason: str, muted_by: tuple[str, ...]) -> IncidentEvent:
+    def record_page(self, at: float, reason: str, was_muted_by: tuple[str, ...]) -> IncidentEvent:
         """Record a page and return its event. The timeline gets an entry unless the detector has just made one."""
-        self.told_at = at
-        if any(entry.event == "paged" and entry.at == at for entry in self.incident.timeline[-1:]):
+        self.paged_at = at
+        timeline = self.incident.timeline
+        if timeline and timeline[-1].event == "paged" and timeline[-1].at == at:
             return self.event("paged", at, reason)
-        return self.record("paged", at, reason, note=f"was muted by {', '.join(muted_by)}" if muted_by else None)
+        note = f"was muted by {', '.join(was_muted_by)}" if was_muted_by else None
+        return self.record("paged", at, reason, note=note)
 
     def record(
         self,
@@ -118,42 +113,83 @@ class TriagedIncident:
         services: Sequence[str] = (),
     ) -> IncidentEvent:
         """Add a timeline entry, and return its event."""
-        entry = TimelineEntry(at=at, event=event, severity=self.incident.severity, reason=reason, by=by, note=note)
-        self.entries = with_entry(self.entries, replace(entry, services=tuple(services)))
+        entry = TimelineEntry(
+            at=at,
+            event=event,
+            severity=self.incident.severity,
+            reason=reason,
+            by=by,
+            note=note,
+            services=tuple(services),
+        )
+        self.entries = with_entry(self.entries, entry)
         return self.event(event, at, reason)
 
     def event(self, event: EventName, at: float, reason: str) -> IncidentEvent:
         """Return an event that carries the current view."""
         return IncidentEvent(incident=self.view(self.incident), event=event, at=at, reason=reason)
 
+    # --- The view ---
+
     def view(self, incident: Incident) -> Incident:
-        """Return the incident with everything from triage. It is acknowledged while all of its alerts that fire are."""
-        firing = [alert for alert in self.alerts if alert.is_audible] or [
-            alert for alert in self.alerts if alert.acknowledged_at
-        ]
-        is_acknowledged = firing and all(alert.acknowledged_at for alert in firing)
-        latest = max(firing, key=lambda alert: alert.acknowledged_at or 0.0) if is_acknowledged else AlertStatus()
-        timeline = [self._annotate_entry(entry) for entry in incident.timeline]
-        operators = {alert.service: alert.acknowledged_by for alert in self.alerts}
-        causes = (cause.service for alert in self.alerts for cause in alert.causes if cause.recovered_at is None)
-        elsewhere = (name for name in causes if name not in (*incident.services, incident.cause))
+        """Return a version of the incident with everything that triage adds to it."""
+        acknowledged = self._last_acknowledged_alert()
+        timeline = [self._annotated(entry) for entry in incident.timeline] + self.entries
         return replace(
             incident,
-            related=tuple(dict.fromkeys((*incident.related, *elsewhere))),
-            affected=tuple(
-                replace(part, acknowledged_by=by) if (by := operators.get(part.service)) else part
-                for part in incident.affected
-            ),
+            related=self._related_services(incident),
+            affected=self._parts_with_acknowledgements(incident),
             alerts=tuple(self.alerts),
-            paged_at=self.told_at,
-            acknowledged_at=latest.acknowledged_at,
-            acknowledged_by=latest.acknowledged_by,
+            paged_at=self.paged_at,
+            acknowledged_at=acknowledged.acknowledged_at if acknowledged else None,
+            acknowledged_by=acknowledged.acknowledged_by if acknowledged else None,
             muted_by=self.muted_by,
-            timeline=tuple(sorted([*timeline, *self.entries], key=lambda entry: entry.at)),
+            timeline=tuple(sorted(timeline, key=lambda entry: entry.at)),
         )
 
-    def _annotate_entry(self, entry: TimelineEntry) -> TimelineEntry:
-        if entry.event == "paged" and entry.at in self.hushed:
+    def _last_acknowledged_alert(self) -> AlertStatus | None:
+        """Return the alert whose acknowledgement stands for the incident, or None while one that fires has none."""
+        firing = [alert for alert in self.alerts if alert.is_firing_unmuted]
+        if not all(alert.is_acknowledged for alert in firing):
+            return None
+        # An incident that has ended or is muted still shows who had taken it.
+        return last_acknowledged(firing or self.alerts)
+
+    def _related_services(self, incident: Incident) -> tuple[str, ...]:
+        """Return its related services, together with the failing causes that are in other incidents."""
+        related = list(incident.related)
+        for alert in self.alerts:
+            for cause in alert.causes:
+                is_in_this_incident = cause.service in incident.services or cause.service == incident.cause
+                if cause.recovered_at is None and not is_in_this_incident:
+                    related.append(cause.service)
+        return tuple(dict.fromkeys(related))
+
+    def _parts_with_acknowledgements(self, incident: Incident) -> tuple[AffectedService, ...]:
+        operators = {alert.service: alert.acknowledged_by for alert in self.alerts if alert.acknowledged_by}
+        return tuple(
+            replace(part, acknowledged_by=operators[part.service]) if part.service in operators else part
+            for part in incident.affected
+        )
+
+    def _annotated(self, entry: TimelineEntry) -> TimelineEntry:
+        """Return one of the detector's entries with what only triage knows of it."""
+        if entry.event == "paged" and entry.at in self.held_back_pages:
             return replace(entry, event="muted", note="a page was held back")
-        manual_close = next((s for s in self.signatures if s.at == entry.at and entry.event == "closed"), None)
-        return entry if manual_close is None else replace(entry, by=manual_close.by, note=manual_close.note)
+        if entry.event == "closed":
+            for manual_close in self.manual_closes:
+                if manual_close.at == entry.at:
+                    return replace(entry, by=manual_close.by, note=manual_close.note)
+        return entry
+
+
+def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) -> AlertStatus:
+    """Return what triage knows of an alert, with the phase and the returns that the detector reports now."""
+    if known is None:
+        known = AlertStatus(service=detected.service, outage=detected.outage)
+    elif known.outage != detected.outage:
+        # A new outage has no acknowledgement, mute or cause. The counts go on, because delivery compares with them.
+        known = AlertStatus(service=known.service, outage=detected.outage, pages=known.pages, changes=known.changes)
+    enters_phase = detected.phase != known.phase or known.changed_at == NEVER
+    changed_at = at if enters_phase else known.changed_at
+    return replace(known, phase=detected.phase, returns=detected.returns, changed_at=changed_at)

@@ -2,8 +2,8 @@
 
 from collections.abc import Callable
 
-from cfa.incidents.fleet_reasons import FLEET_REASONS
 from cfa.incidents.incident import Incident
+from cfa.incidents.source import Source
 from cfa.messages import monitoring, risks
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
@@ -25,15 +25,15 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
-    (lambda incident: incident.reason in FLEET_REASONS, describe_locations),
+    (lambda incident: incident.source is Source.LOCATIONS, describe_locations),
     (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
     (lambda incident: incident.category == "durability", risks.describe_archive),
     (lambda incident: incident.category == "latency", describe_slowness),
     (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
     (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),
-    (lambda incident: incident.job, describe_job),
-    (lambda incident: incident.affected, describe_checks),
-    (lambda incident: incident.evidence.failures and not incident.reasons, describe_counters),
+    (lambda incident: incident.source is Source.JOB, describe_job),
+    (lambda incident: incident.source is Source.CHECKS, describe_checks),
+    (lambda incident: incident.source is Source.COUNTERS and incident.evidence.failures, describe_counters),
     (lambda incident: are_only_checks(incident.blast_radius.operations), describe_checks),
 )
 """Each kind's test and describer. The first match wins, and anything else is about probes of a store."""

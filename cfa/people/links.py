@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.delivery.owed import Tracked
+from cfa.delivery.tracked import TrackedIncident
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.notification import Notification
 from fivenines_core.model.renames import Renames
@@ -52,7 +52,9 @@ class LinkSigner:
         return hmac.new(self.key.encode(), payload.encode(), "sha256").hexdigest()[:32]
 
 
-def covered_alerts(sent: Notification, tracked: Tracked, destination: str, renames: Renames) -> list[AlertStatus]:
+def covered_alerts(
+    sent: Notification, tracked: TrackedIncident, destination: str, renames: Renames
+) -> list[AlertStatus]:
     """Return a destination's alerts that still fire: those of the message, and its own that its page has stood for since.
 
     A failure that has come back since the message is another outage.

@@ -11,11 +11,11 @@ Beside the budget in time, the API reports the two budgets in probes of :mod:`cf
 """
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterable
 from functools import cache, partial
-from itertools import chain, islice
-from math import ceil, isnan
-from typing import Any
+from math import ceil
+from typing import NamedTuple
 
 import msgspec
 import numpy as np
@@ -28,24 +28,42 @@ from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
-from cfa.services.states import STATES, ServiceStates
-from cfa.services.uptime import Uptime
-from cfa.services.window_counts import SHOWN_WINDOWS, WINDOW_SECONDS, service_counts, windows_view
+from cfa.services.state_rule import STATES, StateName
+from cfa.services.states import ServiceStates
+from cfa.services.uptime import Timeline, Uptime
+from cfa.services.window_counts import (
+    GOOD_AND_BAD,
+    LONGEST,
+    SHOWN_WINDOWS,
+    WINDOW_SECONDS,
+    service_counts,
+    windows_view,
+)
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
-from cfa.statistics.windows import BAD, GOOD
+from cfa.statistics.windows import BAD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.wire.api_services import Service, ServiceIncident
+from fivenines_core.wire.api_status import WindowCounts
 
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
+"""One board computes the spent budget of at most this many services. All of thousands would take too long."""
+HOUR = 3_600
 _NUMBER = re.compile(r"[0-9]+")
+
+
+class _ProbeBudget(NamedTuple):
+    """One of a service's two budgets in probes: the fraction that is ``left``, and when it will be gone at this rate."""
+
+    left: float | None
+    gone_at: float | None
 
 
 class ServiceBoard:
     """The state of all services at one time. It is a copy, and stays valid while the evaluator continues.
 
-    ``names`` and ``state`` (an index into ``STATES``) are indexed by service number. ``counts[window, service]`` holds
+    ``names`` and ``has_uptime`` are indexed by service number. ``counts[window, service]`` holds
     the good and the bad count. ``order`` lists the numbers of the services to show, worst first.
     """
 
@@ -58,127 +76,193 @@ class ServiceBoard:
         book: UptimeBook | None = None,
     ) -> None:
         """Without a ``book``, uptime comes from the evaluator's own record alone."""
-        self.book = book or UptimeBook(evaluator.config.inventory, UptimeRecord.of(evaluator, 0.0), at)
-        self.at, self._config, self._store_name = at, evaluator.config, catalogue.store
+        self.at = at
+        self.book = book or UptimeBook(evaluator.config.inventory, UptimeRecord.of(evaluator, since=0.0), at)
+        self._config = evaluator.config
+        self._store_name = catalogue.store
+        self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
+
         evaluator.statistics.windows.advance(at)
         catalogue.update(evaluator.statistics, evaluator.counted_tables)
         by_service = incidents_by_service(evaluator, catalogue, incidents)
-        self.names = list(catalogue.numbers)
-        self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
+        self.names = list(catalogue.numbers)  # only now, because an incident may name a new service
+
         counts = service_counts(evaluator, catalogue)
-        self.counts, self._request_counts, self._is_probed = counts
-        self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
-        services = [self._config.inventory.services.get(name) for name in self.names]
-        self._budget_failures = self._is_probed * np.array(
-            [service.budget_failures if service else 0.0 for service in services]
-        )
-        if self._store_name in catalogue.numbers:
-            store = catalogue.numbers[self._store_name]
-            probes = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(self._store_name), _last_hour(at))
-            rate = observed_rate(probes[:, [GOOD, BAD]].sum(axis=1).tolist(), RATE_STEP_SECONDS)
-            self._budget_failures[store] = self._allowed_failure_ratio[store] * rate * BUDGET_SECONDS
+        self.counts = counts.shown
+        self._request_counts = counts.requests
+        self._is_probed = counts.is_probed
+        self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
+        self._budget_failures = self._full_budgets(evaluator, catalogue)
         self._states = ServiceStates(evaluator, catalogue, counts, by_service, at)
-        self.state, self.has_uptime = self._states.state, self._uptime_mask(catalogue.numbers)
+        self.has_uptime = [self._is_measured_in_time(number) for number in range(len(self.names))]
         self.order = self._sort_worst_first(catalogue)
 
-    def _uptime_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
-        """Select the services that are measured in time: those with checks, or with only request counters."""
-        has_uptime: NDArray[np.bool_] = ~self._is_probed
-        services = self._config.inventory.services
-        has_uptime[[number for number in self._states.jobs if not services[self.names[number]].is_measured]] = False
-        has_uptime[list(self._states.with_checks)] = True
-        if self._store_name in numbers:
-            has_uptime[numbers[self._store_name]] = False
-        return has_uptime
+    def _full_budgets(self, evaluator: Evaluator, catalogue: ServiceCatalogue) -> NDArray[np.float64]:
+        """Return the failed probes that each service's objective allows in 30 days; 0 without planned probes."""
+        services = [self._config.inventory.services.get(name) for name in self.names]
+        configured = np.array([service.budget_failures if service else 0.0 for service in services])
+        budgets = np.where(self._is_probed, configured, 0.0)
+        # The configuration does not say how often the store is probed, so its rate is taken from the last hour.
+        if (store := catalogue.numbers.get(self._store_name)) is not None:
+            steps = evaluator.statistics.windows.counts_by_step(
+                catalogue.scopes_of(self._store_name), _last_hour(self.at)
+            )
+            rate = observed_rate(steps[:, GOOD_AND_BAD].sum(axis=1).tolist(), RATE_STEP_SECONDS)
+            budgets[store] = self._allowed_failure_ratio[store] * rate * BUDGET_SECONDS
+        return budgets
+
+    # --- Uptime ---
+
+    def _is_measured_in_time(self, number: int) -> bool:
+        """Return whether a service has an uptime: it has checks, or only request counters. A database has none."""
+        facts = self._states.facts[number]
+        if self.names[number] == self._store_name:
+            return False
+        if facts.has_checks:
+            return True
+        return facts.only_job is None and not self._is_probed[number]
 
     def uptime(self, number: int, seconds: float = BUDGET_SECONDS) -> Uptime:
         """Return a service's figures of the last ``seconds``; unknown while a part of them has yet to be read."""
         if not self.has_uptime[number]:
             return Uptime()
-        timeline, end = self.book.timeline(self.names[number]), ceil(self.at)
-        if not self.book.has_ledger and timeline.watched:
-            probed_at = self._first_probed_at(number)
-            if probed_at is not None and max(probed_at + 3600, end - seconds) < timeline.watched[0][0]:
-                return Uptime()
-        return timeline.uptime(end - seconds, end, 1.0 - float(self._allowed_failure_ratio[number]))
+        timeline = self.book.timeline(self.names[number])
+        end = ceil(self.at)
+        start = end - seconds
+        if not self.book.has_ledger and self._was_probed_before_record(number, timeline, start):
+            return Uptime()
+        return timeline.uptime(start, end, objective=1.0 - float(self._allowed_failure_ratio[number]))
 
-    def _rank_downtime(self, catalogue: ServiceCatalogue) -> None:
-        """Bring the oldest of the catalogue's spent budgets up to date. All of thousands would take too long."""
-        spent, failed = catalogue.budget_spent, self.book.services_with_failures() & catalogue.numbers.keys()
-        new = (number for name in failed if (number := catalogue.numbers[name]) not in spent)
-        for number in list(islice(chain(new, spent), MAX_RANKED)):
-            spent.pop(number, None)
+    def _was_probed_before_record(self, number: int, timeline: Timeline, start: float) -> bool:
+        """Return whether only the ledger knows some of a service's time since ``start``, as after an upgrade."""
+        if not timeline.watched:
+            return False
+        first_hour = self._first_probed_at(number)
+        recorded_from, _ = timeline.watched[0]
+        return first_hour is not None and max(first_hour + HOUR, start) < recorded_from
+
+    # --- The order ---
+
+    def _sort_worst_first(self, catalogue: ServiceCatalogue) -> list[int]:
+        """Sort by state, then by whether there is an open incident, then by the budget spent, and then by name."""
+        self._update_spent_budgets(catalogue)
+        spent_in_probes = self._spent_probe_budgets()
+
+        def rank(number: int) -> tuple[int, bool, float, str]:
+            spent = catalogue.budget_spent.get(number, 0.0) if self.has_uptime[number] else spent_in_probes[number]
+            is_quiet = not self._states.facts[number].open_incidents
+            return -STATES.index(self._state_of(number)), is_quiet, -spent, _natural_key(self.names[number])
+
+        return sorted(filter(self._states.is_listed, range(len(self.names))), key=rank)
+
+    def _spent_probe_budgets(self) -> list[float]:
+        """Return the fraction of each service's budget in probes that is spent: of the full one, or else the earned."""
+        counts = self.counts[LONGEST]
+        earned = np.maximum(self._allowed_failure_ratio * counts.sum(axis=1), 1e-12)
+        budgets = np.where(self._budget_failures > 0, self._budget_failures, earned)
+        spent: list[float] = (counts[:, BAD] / budgets).tolist()
+        return spent
+
+    def _update_spent_budgets(self, catalogue: ServiceCatalogue) -> None:
+        """Compute the spent budgets in time that the catalogue lacks, and bring the oldest of the others up to date."""
+        spent = catalogue.budget_spent
+        with_failures = self.book.services_with_failures() & catalogue.numbers.keys()
+        missing = [catalogue.numbers[name] for name in with_failures if catalogue.numbers[name] not in spent]
+        for number in [*missing, *spent][:MAX_RANKED]:
+            spent.pop(number, None)  # so that it moves to the end, and is the last to be computed again
             left = self.uptime(number).downtime_budget_remaining
             spent[number] = 0.0 if left is None else 1.0 - left
 
-    def _sort_worst_first(self, catalogue: ServiceCatalogue) -> list[int]:
-        earned = np.maximum(self._allowed_failure_ratio * self.counts[-1].sum(axis=1), 1e-12)
-        budget_used = self.counts[-1, :, BAD] / np.where(self._budget_failures > 0, self._budget_failures, earned)
-        self._rank_downtime(catalogue)
-        in_time = np.zeros(len(self.names))
-        in_time[list(catalogue.budget_spent)] = list(catalogue.budget_spent.values())
-        budget_used = np.where(self.has_uptime, in_time, budget_used)
-        is_quiet = np.ones(len(self.names), bool)
-        is_quiet[[number for number, own in self._states.open.items() if own]] = False
-        names = np.array([_natural_key(name) for name in self.names], str)
-        order = np.lexsort((names, -budget_used, is_quiet, -self.state))
-        numbers: list[int] = order[self._states.is_listed[order]].tolist()
-        return numbers
+    # --- Searching ---
+
+    def _state_of(self, number: int) -> StateName:
+        return self._states.states[number].name
 
     def count_by_state(self, numbers: list[int] | None = None) -> dict[str, int]:
         """Return how many of these services, or of all, are in each state, worst state first."""
-        counts = np.bincount(self.state[self.order if numbers is None else numbers], minlength=len(STATES)).tolist()
-        return dict(zip(STATES[::-1], counts[::-1], strict=True))
+        if numbers is None:
+            numbers = self.order
+        counts = Counter(self._state_of(number) for number in numbers)
+        return {state: counts[state] for state in reversed(STATES)}
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:
         """Return the services whose name or title has every word of ``text``, filtered by ``state`` and ``names``."""
-        matches = [number for number in self.order if self.names[number] in names] if names else self.order
+        matches = self.order
+        if names:
+            matches = [number for number in matches if self.names[number] in names]
+        if state:
+            matches = [number for number in matches if self._state_of(number) == state]
         for word in set(text.casefold().split()):
             matches = [number for number in matches if word in self._searched_text(number)]
-        return [number for number in matches if STATES[self.state[number]] == state] if state else matches
+        return matches
 
     def _searched_text(self, number: int) -> str:
         return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()
 
+    # --- One service ---
+
     def row(self, number: int) -> Service:
         """Return one service as the API lists it."""
-        name, since, status = self.names[number], float(self._states.since[number]), self._states.statuses.get(number)
-        good, bad = self.counts[-1, number].tolist()
-        slow, is_pending = self._config.objectives.slow.get(name), status is not None and status.state == "pending"
-        service = self._config.inventory.services.get(name)
-        wait, wait_reason = self._page_after(number)
-        has_both = (
-            number in self._states.with_checks and self._is_probed[number] and self._request_counts[-1, number].any()
-        )
+        name = self.names[number]
+        inventory = self._config.inventory
+        settings = inventory.services.get(name)
+        facts = self._states.facts[number]
+        state = self._states.states[number]
+        good, bad = self.counts[LONGEST, number].tolist()
+        slow = self._config.objectives.slow.get(name)
+        page_after_seconds, page_after_reason = self._page_after(number)
+        earned_budget = self._earned_budget(number)
+        full_budget = self._full_budget(number) or earned_budget
         return Service(
             name=name,
-            title=self._config.inventory.title_of(name),
-            runbook=(service and service.runbook) or None,
-            owner=(service and service.owner) or None,
-            team=(service and service.team) or None,
-            needs=sorted(self._config.inventory.needed_by(name)),
+            title=inventory.title_of(name),
+            runbook=(settings and settings.runbook) or None,
+            owner=(settings and settings.owner) or None,
+            team=(settings and settings.team) or None,
+            needs=sorted(inventory.needed_by(name)),
             kind="store" if name == self._store_name else "service",
-            state=STATES[self.state[number]],
-            since=None if isnan(since) else since,
+            state=state.name,
+            since=state.since,
             recovered_at=self._states.recovered_at(number),
             is_unprobed=self._states.is_unprobed(number),
-            incidents=[self._incident(each) for each in self._states.open.get(number, ())],
-            source="canaries" if self._is_probed[number] else "counters" if good + bad else None,
+            incidents=[self._incident(each) for each in facts.open_incidents],
+            source=self._source(number),
             objective=round(1 - float(self._allowed_failure_ratio[number]), 15),
-            has_uptime=bool(self.has_uptime[number]),
+            has_uptime=self.has_uptime[number],
             **msgspec.to_builtins(self.uptime(number)),
             good=good,
             bad=bad,
             availability=availability(good, bad),
-            **self._budget_fields(number),
+            watched_since=self._watched_since(number),
+            burn_rate=self._burn_rate(number),
+            budget_remaining=earned_budget.left,
+            budget_gone_at=earned_budget.gone_at,
+            budget_failures=float(self._budget_failures[number]) or None,
+            full_budget_remaining=full_budget.left,
+            full_budget_gone_at=full_budget.gone_at,
             slow_ms=slow.limit_ms if slow else None,
-            counters=windows_view(self._request_counts[:, number])["30d"] if has_both else None,
-            pending_seconds=status.down_seconds if status and is_pending else None,
-            page_after_seconds=wait,
-            page_after_reason=wait_reason,
+            counters=self._requests_beside_checks(number),
+            pending_seconds=facts.checks.down_seconds if facts.checks and facts.checks.state == "pending" else None,
+            page_after_seconds=page_after_seconds,
+            page_after_reason=page_after_reason,
             job=self._states.jobs.get(number),
-            job_only=service is not None and not service.is_measured,
+            job_only=settings is not None and not settings.is_measured,
         )
+
+    def _source(self, number: int) -> str | None:
+        """Return whose counts the service's figures are, or None if it has none."""
+        if self._is_probed[number]:
+            return "canaries"
+        if self.counts[LONGEST, number].any():
+            return "counters"
+        return None
+
+    def _requests_beside_checks(self, number: int) -> WindowCounts | None:
+        """Return the requests of the last 30 days, if the service's own figures are those of its checks."""
+        is_checked = self._states.facts[number].has_checks and self._is_probed[number]
+        if is_checked and self._request_counts[LONGEST, number].any():
+            return windows_view(self._request_counts[:, number])["30d"]
+        return None
 
     def _incident(self, opened: OpenIncident) -> ServiceIncident:
         incident = opened.incident
@@ -197,32 +281,42 @@ class ServiceBoard:
 
     def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:
         """Return the wait before a page and its reason; neither if the service has no checks."""
-        if status := self._states.statuses.get(number):
-            return status.page_after_seconds, status.page_after_reason
-        service = self._config.inventory.services.get(self.names[number])
-        return page_after(service, had_short_outage=False) if service and service.checks else (None, None)
+        if checks := self._states.facts[number].checks:
+            return checks.page_after_seconds, checks.page_after_reason
+        settings = self._config.inventory.services.get(self.names[number])
+        if settings and settings.checks:
+            return page_after(settings, had_short_outage=False)
+        return None, None
 
-    def _budget_fields(self, number: int) -> dict[str, Any]:
-        """Return the fields about the error budget, and ``watched_since`` while the 30 days are not yet full."""
-        allowed, budget_failures = float(self._allowed_failure_ratio[number]), float(self._budget_failures[number])
-        hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
-        first_probed_at = self._first_probed_at(number)
-        is_new = first_probed_at is not None and self.at - first_probed_at < WINDOW_SECONDS[-1] - 3600
-        rate = burn_rate(hour[GOOD], hour[BAD], allowed)
-        left = earned_left = budget_remaining(good, bad, allowed)
-        seconds = earned_seconds = earned_budget_seconds(earned_left, rate, (good + bad) / max(1, sum(hour)))
-        if budget_failures:
-            left = full_budget_remaining(bad, budget_failures)
-            seconds = full_budget_seconds(left, rate, is_window_full=not is_new)
-        return {
-            "watched_since": first_probed_at if is_new else None,
-            "budget_remaining": earned_left,
-            "burn_rate": rate,
-            "budget_gone_at": None if earned_seconds is None else self.at + earned_seconds,
-            "budget_failures": budget_failures or None,
-            "full_budget_remaining": left,
-            "full_budget_gone_at": None if seconds is None else self.at + seconds,
-        }
+    # --- The budgets in probes ---
+
+    def _watched_since(self, number: int) -> float | None:
+        """Return the hour of a service's first probe, or None once its 30 days are full."""
+        first_hour = self._first_probed_at(number)
+        if first_hour is not None and self.at - first_hour < WINDOW_SECONDS[LONGEST] - HOUR:
+            return first_hour
+        return None
+
+    def _burn_rate(self, number: int) -> float | None:
+        good, bad = self.counts[SHOWN_WINDOWS["1h"], number].tolist()
+        return burn_rate(good, bad, float(self._allowed_failure_ratio[number]))
+
+    def _earned_budget(self, number: int) -> _ProbeBudget:
+        good, bad = self.counts[LONGEST, number].tolist()
+        attempts_last_hour = int(self.counts[SHOWN_WINDOWS["1h"], number].sum())
+        left = budget_remaining(good, bad, float(self._allowed_failure_ratio[number]))
+        seconds = earned_budget_seconds(left, self._burn_rate(number), hours=(good + bad) / max(1, attempts_last_hour))
+        return _ProbeBudget(left, None if seconds is None else self.at + seconds)
+
+    def _full_budget(self, number: int) -> _ProbeBudget | None:
+        """Return None for a service without planned probes."""
+        budget_failures = float(self._budget_failures[number])
+        if not budget_failures:
+            return None
+        left = full_budget_remaining(int(self.counts[LONGEST, number, BAD]), budget_failures)
+        is_window_full = self._watched_since(number) is None
+        seconds = full_budget_seconds(left, self._burn_rate(number), is_window_full=is_window_full)
+        return _ProbeBudget(left, None if seconds is None else self.at + seconds)
 
 
 @cache
@@ -234,4 +328,4 @@ def _natural_key(name: str) -> str:
 def _last_hour(at: float) -> range:
     """Return the completed steps of the last hour."""
     end = int(at) // RATE_STEP_SECONDS * RATE_STEP_SECONDS
-    return range(end - 3600, end, RATE_STEP_SECONDS)
+    return range(end - HOUR, end, RATE_STEP_SECONDS)

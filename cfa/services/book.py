@@ -1,4 +1,8 @@
-"""Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure)."""
+"""Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
+
+The *record* holds outages to the second, and counts wherever the engine was running. The collector's *ledger* has only
+counts for each five minutes. It stands in where there is no record, and for services that have no checks.
+"""
 
 from collections.abc import Iterable, Sequence
 from math import ceil, inf
@@ -10,7 +14,8 @@ from cfa.detectors.jobs.tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.incidents.silence import matches
-from cfa.services.estimate import CHECKS, TABLE_PROBES, IntervalShares, LedgerShares
+from cfa.services.estimate import CHECKS, TABLE_PROBES, LedgerShares
+from cfa.services.interval_shares import IntervalShares
 from cfa.services.planned import PlannedWork, planned_work
 from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
@@ -67,36 +72,42 @@ class UptimeBook:
         exclusions: Iterable[LedgerExclusion] = (),
         shares: LedgerShares | None = None,
     ) -> None:
-        self.inventory, self.record, self.at = inventory, record, at
+        self.inventory = inventory
+        self.record = record
+        self.at = at
         self.shares = shares or LedgerShares(inventory)
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
         self.planned = planned_work(record.windows, exclusions, inventory.renames, at)
-        self._planned: dict[str, list[PlannedWork]] = {}
+        self._planned_by_pattern: dict[str, list[PlannedWork]] = {}
+        """The planned work by the pattern of its services. Each keeps only the rest of its scope, such as a zone."""
         for work in self.planned:
-            part = {key: value for key, value in work.scope.items() if key != "service"}
-            self._planned.setdefault(work.scope.get("service", "*"), []).append(
-                msgspec.structs.replace(work, scope=part)
-            )
+            scope = dict(work.scope)
+            pattern = scope.pop("service", "*")
+            self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
         self._running = clip(record.watched.running, record.since, ceil(at))
-        last = record.watched.estimated_until
-        self._known = union([*self._running, (last, interval_of(last) + INTERVAL_SECONDS)])
-        """The times that need no estimate. The ledger's interval with an upgrade has no other results after it."""
+        # An upgrade stops the old engine within one of the ledger's intervals. Its rest has no results to estimate from.
+        upgraded_at = record.watched.estimated_until
+        rest_of_interval = (upgraded_at, interval_of(upgraded_at) + INTERVAL_SECONDS)
+        self._known = union([*self._running, rest_of_interval])
+        """The times that need no estimate."""
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
-        counted = (name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources)
-        names = {
-            *self.inventory.services,
-            *self.shares.services,
-            *map(self.inventory.renames.name, self.record.watched.services),
+        watched = {self.inventory.renames.name(name) for name in self.record.watched.services}
+        with_checks = {
+            name for name in {*self.inventory.services, *self.shares.services, *watched} if self._has_checks(name)
         }
-        return sorted({*filter(self._has_checks, names), *counted})
+        counted = {name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources}
+        return sorted(with_checks | counted)
 
     def services_with_failures(self) -> set[str]:
         """Return all services that may have any downtime."""
-        failed = (name for name, own in self.shares.services.items() if any(c.failures.size for c in own.values()))
-        return {*map(self.inventory.renames.name, self.record.outages), *failed}
+        services = {self.inventory.renames.name(name) for name in self.record.outages}
+        for name, sources in self.shares.services.items():
+            if any(counts.failures.size for counts in sources.values()):
+                services.add(name)
+        return services
 
     def _has_checks(self, service: str) -> bool:
         if known := self.inventory.services.get(service):
@@ -107,63 +118,95 @@ class UptimeBook:
         names = self.inventory.renames.all_names(service)
         return [outage for name in names for outage in self.record.outages.get(name, {}).values()]
 
+    # --- One service's timeline ---
+
     def timeline(self, service: str) -> Timeline:
         """Return a service's timeline. Its checks count where it had any, and else its best request counters."""
-        names, watched = self.inventory.renames.all_names(service), self.record.watched.services
-        own = watched.get(service, []) if len(names) == 1 else union(s for name in names for s in watched.get(name, ()))
-        recorded, shares = intersect(own, self._running), _NO_SHARES
+        names = self.inventory.renames.all_names(service)
+        recorded = self._recorded_time(names)
+        shares = self._shares_of(service, recorded)
+        return Timeline(service, recorded, self._outages(service), shares, self._planned_work_of(names))
+
+    def _recorded_time(self, names: list[str]) -> list[Span]:
+        """Return the times in which the engine recorded the results of a service's checks, under any of its names."""
+        watched = self.record.watched.services
+        if len(names) == 1:
+            return intersect(watched.get(names[0], []), self._running)  # the usual case needs no sorting
+        return intersect(union(span for name in names for span in watched.get(name, ())), self._running)
+
+    def _shares_of(self, service: str, recorded: list[Span]) -> IntervalShares:
+        """Return what the ledger says about the times that the record does not cover."""
         sources = self.shares.services.get(service, {})
-        source = (
-            CHECKS if self._has_checks(service) else min((each for each in sources if each > CHECKS), default=CHECKS)
-        )
-        if counts := sources.get(source):
-            counted, taken = (
-                clip(counts.watched, self.record.since, self.at),
-                self._known if source == CHECKS else recorded,
-            )
-            shares = IntervalShares(subtract(counted, taken) if taken else counted, counts.failures, source == CHECKS)
-        planned = [
-            work
-            for pattern, own in self._planned.items()
-            if any(matches("service", pattern, name) for name in names)
-            for work in own
-        ]
-        planned += [
-            PlannedWork(*span, {})
-            for work in self.planned
-            for name in names
-            if name in work.needs
-            for span in self.down_spans(work.needs[name], work.start, work.end)
-        ]
-        return Timeline(service, recorded, self._outages(service), shares, planned)
+        counter_sources = [source for source in sources if source not in (CHECKS, TABLE_PROBES)]
+        if counter_sources and not self._has_checks(service):
+            counts = sources[min(counter_sources)]  # the sources are numbered from the best to the worst
+            covered = recorded  # the service may have had checks earlier
+            is_estimate = False
+        elif CHECKS in sources:
+            counts = sources[CHECKS]
+            covered = self._known
+            is_estimate = True
+        else:
+            return _NO_SHARES
+        counted = clip(counts.watched, self.record.since, self.at)
+        return IntervalShares(subtract(counted, covered) if covered else counted, counts.failures, is_estimate)
+
+    def _planned_work_of(self, names: list[str]) -> list[PlannedWork]:
+        """Return a service's own planned work, and the times in which work took down a service that it needs."""
+        planned = []
+        for pattern, works in self._planned_by_pattern.items():
+            if any(matches("service", pattern, name) for name in names):
+                planned += works
+        for work in self.planned:
+            for name in names:
+                if name in work.needs:
+                    down = self.down_spans(work.needs[name], work.start, work.end)
+                    planned += [PlannedWork(start, end, scope={}) for start, end in down]
+        return planned
 
     def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
         """Return the times in a period in which any of these services was down by its checks, planned or not."""
-        outages = (outage for name in services for outage in self._outages(self.inventory.renames.name(name)))
-        down = union(each[:2] for outage in outages for each in outage.stretches if each.share >= DOWN_SHARE)
-        return clip(down, start, end)
+        down = []
+        for service in services:
+            for outage in self._outages(self.inventory.renames.name(service)):
+                down += [stretch.span for stretch in outage.stretches if stretch.share >= DOWN_SHARE]
+        return clip(union(down), start, end)
+
+    # --- For reading the ledger ---
 
     def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
-        """Return the share of a ledger's interval that failed beyond its recorded outages, in its unrecorded part.
+        """Return the share that failed in the unrecorded part of a ledger's interval.
 
-        Counts may differ from a recorded outage by a probe at each end, and its start is rounded.
+        ``counted`` is the whole interval, with the share of its probes that failed. Recorded outages explain some.
         """
-        start, end, _ = counted
-        stretches = (each for outage in self._outages(service) if outage.started_at < end for each in outage.stretches)
-        recorded = [
-            (min(end, until) - max(start, since)) * share
-            for since, until, share in stretches
-            if since <= end and start < until
-        ]
-        rest, seconds = counted.seconds - sum(recorded), length(subtract([(start, min(end, self.at))], self._known))
-        return min(1.0, rest / seconds) if seconds and rest > 2 * probe_seconds * len(recorded) else 0.0
+        explained = []
+        for outage in self._outages(service):
+            if outage.started_at >= counted.end:
+                continue
+            for stretch in outage.stretches:
+                if stretch.start <= counted.end and counted.start < stretch.end:
+                    overlap_seconds = min(counted.end, stretch.end) - max(counted.start, stretch.start)
+                    explained.append(overlap_seconds * stretch.share)
+        unexplained_seconds = counted.seconds - sum(explained)
+        unrecorded_seconds = length(subtract([(counted.start, min(counted.end, self.at))], self._known))
+        # Counts may differ from a recorded outage by a probe at each end. That is no further downtime.
+        tolerance_seconds = 2 * probe_seconds * len(explained)
+        if not unrecorded_seconds or unexplained_seconds <= tolerance_seconds:
+            return 0.0
+        return min(1.0, unexplained_seconds / unrecorded_seconds)
 
     def unrecorded(self, start: float, end: float) -> list[Span]:
         """Return the ledger's intervals in this time whose results the engine has not recorded."""
         watched = self.record.watched
-        lag = [(until, until + REST_SECONDS) for _, until in watched.running[-1:]]  # a stored record is a little behind
-        running = clip(union([*clip(watched.running, start, end), *lag]), watched.estimated_until, inf)
-        recorded = union(
+        running = clip(watched.running, start, end)
+        # A record that was read from the engine's file ends at its last snapshot. The engine has gone on since.
+        if watched.running:
+            _, saved_at = watched.running[-1]
+            running.append((saved_at, saved_at + REST_SECONDS))
+        running = clip(union(running), watched.estimated_until, inf)
+        intervals = union(
             (interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS) for since, until in running
         )
-        return subtract([(start, end)], clip(recorded, interval_of(watched.estimated_until) + INTERVAL_SECONDS, inf))
+        # The interval of an upgrade has results from before the record began.
+        first_whole_interval = interval_of(watched.estimated_until) + INTERVAL_SECONDS
+        return subtract([(start, end)], clip(intervals, first_whole_interval, inf))

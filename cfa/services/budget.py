@@ -7,14 +7,14 @@ the attempts made so far. It stands in for the full one if a service has no plan
 
 from collections.abc import Sequence
 from itertools import dropwhile
-from operator import not_
 
 from fivenines_core.model.inventory import BUDGET_SECONDS
 
 
 def observed_rate(probes: Sequence[int], step_seconds: int) -> float:
     """Return the probes per second, from their numbers by step. Probing began within the first step that has any."""
-    whole_steps = list(dropwhile(not_, probes))[1:]
+    since_first_probe = list(dropwhile(lambda count: count == 0, probes))
+    whole_steps = since_first_probe[1:]
     return sum(whole_steps) / (len(whole_steps) * step_seconds) if whole_steps else 0.0
 
 
@@ -30,7 +30,9 @@ def full_budget_seconds(left: float | None, rate: float | None, *, is_window_ful
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
-    return BUDGET_SECONDS * left / (rate - (1 - left if is_window_full else 0))
+    spent = 1 - left
+    net_rate = rate - spent if is_window_full else rate
+    return BUDGET_SECONDS * left / net_rate
 
 
 def earned_budget_seconds(left: float | None, rate: float | None, hours: float) -> float | None:
@@ -42,5 +44,8 @@ def earned_budget_seconds(left: float | None, rate: float | None, hours: float) 
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
-    is_full = hours * 3600 >= 0.99 * BUDGET_SECONDS
-    return min(BUDGET_SECONDS, 3600 * hours * left / (rate - (1 - left if is_full else 1)))
+    window_seconds = hours * 3600
+    is_window_full = window_seconds >= 0.99 * BUDGET_SECONDS
+    # The budget comes back as old failures drop out, or else as new attempts earn it, which is a burn rate of 1.
+    refill_rate = 1 - left if is_window_full else 1
+    return min(BUDGET_SECONDS, window_seconds * left / (rate - refill_rate))

@@ -12,7 +12,7 @@ them to service numbers:
 from collections.abc import Collection, Sequence
 
 from cfa.incidents.incident import Incident
-from cfa.statistics.cube import NO_NODE
+from cfa.statistics.cube import NO_NODE, AttemptPath, Cube
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
 from fivenines_core.model.subject import are_only_checks, is_check, service_of
@@ -42,23 +42,30 @@ class ServiceCatalogue:
 
     def update(self, statistics: CanaryStatistics, counted_tables: Sequence[str]) -> None:
         """Index the paths, cells and tables that were added since the last call."""
-        cube, cells = statistics.cube, statistics.matrix.cells
-        for path in cube.paths[len(self.of_path) :]:
-            service = service_of(path.table, path.operation)
-            number = self._of_endpoint[path.endpoint or ""] = self.number(service)
-            self.of_path.append(number)
-            if is_check(path.operation):
-                self.checked.add(number)
-            node = cube.node_index(("service", (service,)) if service else ("table", (path.table,)))
-            if node == NO_NODE:
-                self.not_followed.add(number)
-            else:
-                self.of_node[node] = number
-                self._nodes.setdefault(number, set()).add(node)
+        for path in statistics.cube.paths[len(self.of_path) :]:
+            self._add_path(path, statistics.cube)
+        cells = statistics.matrix.cells
         if len(self.of_cell) < len(cells):
-            known = self._of_endpoint
-            self.of_cell = {index: known[cell[1]] for index, cell in enumerate(cells) if cell[1] in known}
-        self.of_subject += [self.number(service_of(table)) for table in counted_tables[len(self.of_subject) :]]
+            for index, (_, endpoint, _, _) in enumerate(cells):
+                if endpoint in self._of_endpoint:
+                    self.of_cell[index] = self._of_endpoint[endpoint]
+        for table in counted_tables[len(self.of_subject) :]:
+            self.of_subject.append(self.number(service_of(table)))
+
+    def _add_path(self, path: AttemptPath, cube: Cube) -> None:
+        service = service_of(path.table, path.operation)
+        number = self.number(service)
+        self.of_path.append(number)
+        self._of_endpoint[path.endpoint or ""] = number
+        if is_check(path.operation):
+            self.checked.add(number)
+        # A service has a scope of its own. The store's total is the sum of its tables' scopes.
+        node = cube.node_index(("service", (service,)) if service else ("table", (path.table,)))
+        if node == NO_NODE:
+            self.not_followed.add(number)
+        else:
+            self.of_node[node] = number
+            self._nodes.setdefault(number, set()).add(node)
 
     def number(self, service: str | None) -> int:
         """Return a service's number, assigning one if it is new. None selects the catch-all service, ``store``."""
@@ -66,7 +73,9 @@ class ServiceCatalogue:
 
     def scopes_of(self, name: str) -> list[int]:
         """Return the scopes whose probe counts add up to a service's total; none if it was never probed."""
-        return sorted(self._nodes.get(self.numbers.get(name, -1), ()))
+        if name not in self.numbers:
+            return []
+        return sorted(self._nodes.get(self.numbers[name], ()))
 
     def endpoints_of(self, name: str) -> list[str]:
         """Return the checks or database endpoints through which a service was probed."""
@@ -89,9 +98,11 @@ class ServiceCatalogue:
             return list(incident.services)
         if "service" in incident.scope:
             return [incident.scope["service"]]
-        operations = incident.blast_radius.operations
-        services = set()
-        for table in incident.blast_radius.tables or (incident.scope.get("table", ""),):
-            is_checked = are_only_checks(operations) or (any(map(is_check, operations)) and table in self.numbers)
-            services.add(service_of(table, "check" if is_checked else "") or self.store)
-        return sorted(services)
+        tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
+        return sorted({self._service_of_table(table, incident.blast_radius.operations) for table in tables})
+
+    def _service_of_table(self, table: str, operations: Sequence[str]) -> str:
+        # For a check, the "table" is the service. Older incidents may mix checks and database tables.
+        includes_checks = any(is_check(operation) for operation in operations)
+        is_checked = are_only_checks(operations) or (includes_checks and table in self.numbers)
+        return service_of(table, "check" if is_checked else "") or self.store

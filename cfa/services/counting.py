@@ -28,10 +28,12 @@ def bad_outcomes(vantage: str) -> frozenset[Outcome]:
 
 def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
     """Return the good and the bad requests of each row."""
+    is_key_of_server = np.array([key.vantage is Vantage.SERVER for key in totals.keys], dtype=np.bool_)
     bad = np.zeros(len(totals.key), dtype=np.int64)
-    is_server = np.array([key.vantage is Vantage.SERVER for key in totals.keys], dtype=np.bool_)
     for outcome in BAD:
         counts = totals.counts[OUTCOMES.index(outcome)]
-        is_unseen = is_server.any() and outcome not in bad_outcomes(Vantage.SERVER)
-        bad += counts * ~is_server[totals.key] if is_unseen else counts
-    return totals.counts[OUTCOMES.index(Outcome.SUCCESS)], bad
+        if outcome not in bad_outcomes(Vantage.SERVER) and is_key_of_server.any():
+            counts = np.where(is_key_of_server[totals.key], 0, counts)
+        bad += counts
+    good = totals.counts[OUTCOMES.index(Outcome.SUCCESS)]
+    return good, bad

@@ -15,7 +15,7 @@ from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.window_counts import subject_counts, windows_view
+from cfa.services.window_counts import GOOD_AND_BAD, subject_counts, windows_view
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.objective import cell_verdict
@@ -46,7 +46,8 @@ def service_detail(
     blips: Sequence[Incident] = (),
 ) -> ServiceDetail:
     """Return the body of ``GET /v1/services/NAME``, with at most ``limit`` counted components: the worst."""
-    row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
+    row = board.row(number)
+    cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     matrix = evaluator.statistics.matrix.view(board.at, 1 - row.objective, cells)
     subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
     components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, subjects, limit)]
@@ -79,26 +80,47 @@ def _blip(blip: Incident, inventory: Inventory) -> Blip:
 
 def _zones(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int, at: float) -> Iterator[ZoneCell]:
     """Yield the last minute's probes by endpoint and by the zone that served them, where that is known."""
-    statistics, end = evaluator.statistics, (int(at) // 10 + 1) * 10
+    statistics = evaluator.statistics
+    end = (int(at) // 10 + 1) * 10  # the finest counts are kept in slots of ten seconds
+    last_minute = range(end - 60, end, 60)
     for scope_number in _own_scopes(evaluator, catalogue, number):
-        if statistics.cube.nodes[scope_number][0] == "zone_endpoint":
-            good, bad, _ = statistics.windows.counts_by_step([scope_number], range(end - 60, end, 60))[0].tolist()
-            verdict = str(cell_verdict(good, bad, statistics.allowed(scope_number)))
-            yield ZoneCell(**scope_of(statistics.cube.nodes[scope_number]), good=good, bad=bad, verdict=verdict)
+        node = statistics.cube.nodes[scope_number]
+        kind, _ = node
+        if kind != "zone_endpoint":
+            continue
+        (counts,) = statistics.windows.counts_by_step([scope_number], last_minute)
+        good, bad = counts[GOOD_AND_BAD].tolist()
+        verdict = str(cell_verdict(good, bad, statistics.allowed(scope_number)))
+        yield ZoneCell(**scope_of(node), good=good, bad=bad, verdict=verdict)
+
+
+def _latest_results(evaluator: Evaluator, service: str, at: float) -> dict[str, dict[str, CheckResult]]:
+    """Return the latest result of each of a service's checks from each location, at its worst address."""
+    latest: dict[str, dict[str, CheckResult]] = defaultdict(dict)
+    if evaluator.checks.status(service, at) is None:
+        return latest
+    results = evaluator.checks.monitor(service).results
+    for key, target in results.targets():
+        for location, vote in target.votes.items():
+            if at - vote.last_at > results.timing(key.check).unknown_seconds:
+                state = "unknown"
+            else:
+                state = "failing" if vote.is_down else "ok"
+            result = CheckResult(location=location, state=state, at=vote.last_at)
+            at_other_address = latest[key.check].get(location, result)
+            latest[key.check][location] = max(
+                result, at_other_address, key=lambda each: (RESULTS.index(each.state), each.at)
+            )
+    return latest
 
 
 def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[Check]:
-    """Yield each configured check with its latest result from each location, at its worst address."""
+    """Yield each of a service's configured checks, with its latest results."""
     service = evaluator.config.inventory.services.get(name)
-    results = evaluator.checks.monitor(name).results if evaluator.checks.status(name, at) else None
-    latest: dict[str, dict[str, tuple[int, float]]] = defaultdict(dict)
-    if results is not None:
-        for (check_id, _), target in results.targets():
-            for location, vote in target.votes.items():
-                is_recent = at - vote.last_at <= results.timing(check_id).unknown_seconds
-                result = (RESULTS.index("failing" if vote.is_down else "ok") if is_recent else 0, vote.last_at)
-                latest[check_id][location] = max(result, latest[check_id].get(location, result))
-    for check in service.checks.values() if service else ():
+    if service is None:
+        return
+    latest = _latest_results(evaluator, name, at)
+    for check in service.checks.values():
         run = evaluator.checks.journey_runs.latest(check.id)
         yield Check(
             id=check.id,
@@ -107,44 +129,50 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[Check]:
             interval_seconds=check.interval_seconds,
             timeout_seconds=check.timeout_seconds,
             locations=list(evaluator.config.inventory.locations_of(check)),
-            results=[
-                CheckResult(location=location, state=RESULTS[rank], at=last_at)
-                for location, (rank, last_at) in sorted(latest[check.id].items())
-            ],
+            results=sorted(latest[check.id].values(), key=lambda result: result.location),
             latest_run=run or msgspec.UNSET,
         )
 
 
 def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> list[int]:
     """Return the scopes that the service's probes count towards, except those shared with another service."""
-    scope_index, is_own_path = evaluator.statistics.cube, np.array(catalogue.of_path) == number
-    scopes_by_path = scope_index.membership[: len(is_own_path)]
-    own_scopes = np.unique(scopes_by_path[is_own_path])
-    own_scopes = own_scopes[~np.isin(own_scopes, scopes_by_path[~is_own_path]) & (own_scopes != NO_NODE)]
-    return sorted(own_scopes.tolist(), key=scope_index.nodes.__getitem__)
+    cube = evaluator.statistics.cube
+    is_own_path = np.array(catalogue.of_path) == number
+    scopes_by_path = cube.membership[: len(is_own_path)]
+    of_own_paths = np.unique(scopes_by_path[is_own_path])
+    is_shared = np.isin(of_own_paths, scopes_by_path[~is_own_path])
+    own_scopes: list[int] = of_own_paths[~is_shared & (of_own_paths != NO_NODE)].tolist()
+    return sorted(own_scopes, key=lambda scope_number: cube.nodes[scope_number])
 
 
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
     """Yield the service's own probed endpoints, addresses, tables and zones."""
-    scope_index = evaluator.statistics.cube
-    zone_kind = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
+    is_store = catalogue.numbers.get(catalogue.store) == number
+    shown_kinds = ("endpoint", "router", "table", "zone" if is_store else "zone_service")
     for scope_number in _own_scopes(evaluator, catalogue, number):
-        if scope_index.nodes[scope_number][0] in ("endpoint", "router", "table", zone_kind):
-            scope = {key: value for key, value in scope_of(scope_index.nodes[scope_number]).items() if key != "service"}
-            counts = np.maximum(evaluator.statistics.windows.sums[:, scope_number, :, :2].sum(axis=1), 0)
-            yield ServiceComponent(scope=scope, vantage="canary", windows=windows_view(counts))
+        node = evaluator.statistics.cube.nodes[scope_number]
+        kind, _ = node
+        if kind not in shown_kinds:
+            continue
+        scope = {key: value for key, value in scope_of(node).items() if key != "service"}
+        by_window_and_side = evaluator.statistics.windows.sums[:, scope_number, :, GOOD_AND_BAD]
+        counts = np.maximum(by_window_and_side.sum(axis=1), 0)
+        yield ServiceComponent(scope=scope, vantage="canary", windows=windows_view(counts))
 
 
 def _counted_components(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[ServiceComponent]:
     """Yield the components that have request counters, once for each source of counts; with a limit, the worst."""
     if evaluator.counters is None:
         return
-    table_index, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
-    worst_first = np.lexsort(-counts[::-1, subjects, BAD])
-    rows = [subjects[index] for index in worst_first[:limit].tolist()]
-    for row in sorted(rows, key=lambda row: (table_index.tables[row], row)):
+    table_index = evaluator.counters.counter_set.table_index
+    counts = subject_counts(evaluator.counters.counter_set)
+    # The worst have the most failures in the shortest window, then in the next. lexsort takes its last key first.
+    failures_by_window = counts[:, subjects, BAD]
+    worst_first = np.lexsort(-np.flip(failures_by_window, axis=0))
+    shown = [subjects[index] for index in worst_first[:limit].tolist()]
+    for subject in sorted(shown, key=lambda subject: (table_index.tables[subject], subject)):
         yield ServiceComponent(
-            scope={"table": table_index.tables[row]},
-            vantage=str(table_index.counted_by(row)),
-            windows=windows_view(counts[:, row]),
+            scope={"table": table_index.tables[subject]},
+            vantage=str(table_index.counted_by(subject)),
+            windows=windows_view(counts[:, subject]),
         )

@@ -5,85 +5,62 @@ recorded: each check's failed share at the quorum of the locations that have res
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from math import ceil
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.services.counting import good_and_bad
-from cfa.statistics.spans import Span, Stretch, clip, insert, intersect, length, subtract
+from cfa.services.count_grid import count_grids, shares_at_quorum
+from cfa.services.interval_shares import NO_FAILURES, SHARE, START, Failures
+from cfa.statistics.spans import Span, Stretch, clip, insert
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
-Floats = NDArray[np.float64]
-CHECKS, TABLE_PROBES = 0, -1
-"""A source of counts is an index into ``SOURCES``. Canaries that probe DynamoDB tables are told apart from checks."""
-_NO_FAILURES = np.zeros((2, 0))
+CHECKS = 0
+"""The source of the counts of checks. A source is an index into ``SOURCES``, whose others are request counters."""
+TABLE_PROBES = -1
+"""The source of the counts of canaries that probe DynamoDB tables. ``SOURCES`` does not tell them from checks."""
+
+Unexplained = Callable[[str, Stretch, float], float]
+"""A function like :meth:`cfa.services.book.UptimeBook.unexplained_share`."""
 
 
-@dataclass(frozen=True, slots=True)
-class IntervalShares:
-    """The times with counts, and the ``failures``: the starts of intervals in order, and below them their failed shares."""
+class _Series(NamedTuple):
+    """One service, as counted by one source."""
 
-    watched: Sequence[Span] = ()
-    failures: Floats = field(default_factory=lambda: _NO_FAILURES)
-    is_estimate: bool = False
-
-    def seconds_in(self, spans: Iterable[Span]) -> float:
-        """Return the downtime in these times."""
-        if not self.failures.size or not (seen := intersect(spans, self.watched)):
-            return 0.0
-        (starts, shares), edges = self._touching(seen[0][0], seen[-1][1]), np.array(seen)
-        if not len(starts):
-            return 0.0
-        last = np.maximum(np.searchsorted(starts, edges, side="right") - 1, 0)
-        unused = INTERVAL_SECONDS - np.clip(edges - starts[last], 0, INTERVAL_SECONDS)
-        return float(np.diff(np.cumsum(shares)[last] * INTERVAL_SECONDS - shares[last] * unused).sum())
-
-    def stretches(self, spans: Iterable[Span]) -> list[Stretch]:
-        """Return the failed intervals' parts in these times."""
-        return [
-            Stretch(max(since, start), min(until, start + INTERVAL_SECONDS), share)
-            for since, until in intersect(spans, self.watched)
-            for start, share in self._touching(since, until).T.tolist()
-        ]
-
-    def outside(self, planned: Sequence[Span]) -> "IntervalShares":
-        """Return the shares of the unplanned time. An interval's failures are put down to its planned part first."""
-        failures = self.failures.copy()
-        for column in np.flatnonzero(np.isin(failures[0], np.ravel(planned) // INTERVAL_SECONDS * INTERVAL_SECONDS)):
-            start, share = failures[:, column]
-            seen = clip(self.watched, start, start + INTERVAL_SECONDS)
-            rest = length(subtract(seen, planned))
-            failures[1, column] = max(0.0, 1.0 - (1.0 - share) * length(seen) / rest) if rest else 0.0
-        return IntervalShares(subtract(self.watched, planned), failures[:, failures[1] > 0], self.is_estimate)
-
-    def _touching(self, start: float, end: float) -> Floats:
-        starts = self.failures[0]
-        return self.failures[:, starts.searchsorted(start - INTERVAL_SECONDS, "right") : starts.searchsorted(end)]
+    service: str
+    source: int
 
 
 @dataclass(slots=True)
 class SourceCounts:
-    """The counts of one service from one source."""
+    """The counts of one service from one source. Its failures are read in ``chunks``, and joined when they are needed."""
 
     watched: list[Span] = field(default_factory=list)
-    chunks: list[Floats] = field(default_factory=lambda: [_NO_FAILURES])
+    chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
 
     @property
-    def failures(self) -> Floats:
+    def failures(self) -> Failures:
         """All chunks as one, in order. Of several shares for one interval, the worst counts."""
         if len(self.chunks) > 1:
             joined = np.concatenate(self.chunks, axis=1)
-            joined = joined[:, np.argsort(-joined[1])]
-            self.chunks = [joined[:, np.unique(joined[0], return_index=True)[1]]]
+            worst_first = joined[:, np.argsort(-joined[SHARE])]
+            _, first_of_each_interval = np.unique(worst_first[START], return_index=True)
+            self.chunks = [worst_first[:, first_of_each_interval]]
         return self.chunks[0]
+
+    def keep(self, start: float, end: float) -> None:
+        """Forget all other intervals."""
+        self.watched = clip(self.watched, start, end)
+        starts = self.failures[START]
+        self.chunks = [self.failures[:, (start <= starts) & (starts < end)]]
 
 
 class LedgerShares:
@@ -95,7 +72,9 @@ class LedgerShares:
 
     def _counts(self, service: str, source: int) -> SourceCounts:
         sources = self.services.setdefault(service, {})
-        return sources.get(source) or sources.setdefault(source, SourceCounts())
+        if source not in sources:
+            sources[source] = SourceCounts()
+        return sources[source]
 
     def merge(self, other: "LedgerShares") -> None:
         """Add what was read of other times."""
@@ -103,127 +82,130 @@ class LedgerShares:
             for source, counts in sources.items():
                 own = self._counts(service, source)
                 own.chunks += counts.chunks
-                for span in counts.watched:
-                    insert(own.watched, *span)
+                for start, end in counts.watched:
+                    insert(own.watched, start, end)
 
     def keep(self, start: float, end: float) -> None:
         """Forget all other intervals."""
-        for counts in (counts for sources in self.services.values() for counts in sources.values()):
-            failures, counts.watched = counts.failures, clip(counts.watched, start, end)
-            counts.chunks = [failures[:, (start <= failures[0]) & (failures[0] < end)]]
+        for sources in self.services.values():
+            for counts in sources.values():
+                counts.keep(start, end)
+
+    # --- Totals by table: when each service was watched, and the failures of its request counters ---
 
     def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
-        """Add totals by table. Return each service and interval in which checks failed, for :meth:`add_checks`."""
-        starts = np.arange(totals.start.min(), totals.start.max() + 1, INTERVAL_SECONDS)
-        needs_estimate = np.searchsorted(np.ravel(unrecorded), starts, side="right") % 2 == 1
-        lines = [self._line_of(key, with_checks=bool(unrecorded)) for key in totals.keys]
-        numbers = {line: number for number, line in enumerate(dict.fromkeys(filter(None, lines)))}
-        if not numbers:
-            return []
-        rows = np.array([numbers[line] if line else len(numbers) for line in lines])[totals.key]
-        good, bad = _grid(totals, rows, (totals.start - starts[0]) // INTERVAL_SECONDS)
-        has_data, failing = good + bad > 0, []
-        has_data[[number for line, number in numbers.items() if line[1] == CHECKS]] &= needs_estimate
-        names = list(numbers)
-        row_of, edges = np.nonzero(np.diff(has_data[: len(names)], prepend=False, append=False))
-        for row, span in zip(row_of[::2], (starts[0] + edges.reshape(-1, 2) * INTERVAL_SECONDS).tolist(), strict=True):
-            step = self._step(names[row][0]) if names[row][1] == CHECKS else INTERVAL_SECONDS
-            insert(self._counts(*names[row]).watched, span[0] // step * step, ceil(span[1] / step) * step)
-        has_failed = has_data & (bad > 0)
-        for row in np.flatnonzero(has_failed[: len(names)].any(axis=1)):
-            (service, source), at = names[row], has_failed[row]
-            if source == CHECKS:
-                failing += [(service, start) for start in starts[at].tolist()]
-            else:
-                shares = bad[row, at] / (good[row, at] + bad[row, at])
-                self._counts(service, source).chunks.append(np.array([starts[at], shares]))
-        return failing
+        """Add totals by table. Return each service and interval in which checks failed, for :meth:`add_checks`.
 
-    def _line_of(self, key: TotalKey, *, with_checks: bool) -> tuple[str, int] | None:
-        service, source = self._service_of(key), (key.vantage, key.level)
+        The counts of checks are used only in the ``unrecorded`` times.
+        """
+        series_of_keys = [self._series_of(key, with_checks=bool(unrecorded)) for key in totals.keys]
+        all_series = list(dict.fromkeys(series for series in series_of_keys if series))
+        if not all_series:
+            return []
+
+        # The grids have a row for each series and a column for each interval. The other keys go to a last, unused row.
+        row_of_series = {series: row for row, series in enumerate(all_series)}
+        unused_row = len(all_series)
+        row_of_keys = np.array([row_of_series[series] if series else unused_row for series in series_of_keys])
+        starts = np.arange(totals.start.min(), totals.start.max() + 1, INTERVAL_SECONDS)
+        columns = (totals.start - starts[0]) // INTERVAL_SECONDS
+        good, bad = count_grids(totals, row_of_keys[totals.key], columns, height=unused_row + 1)
+
+        has_data = (good + bad > 0)[:unused_row]
+        is_of_checks = np.array([series.source == CHECKS for series in all_series])
+        has_data[is_of_checks] &= _are_inside(starts, unrecorded)
+        for row, first, stop in _runs_of_true(has_data):
+            self._add_watched(all_series[row], int(starts[first]), int(starts[stop - 1]) + INTERVAL_SECONDS)
+
+        failing_checks = []
+        has_failed = has_data & (bad[:unused_row] > 0)
+        for row in np.flatnonzero(has_failed.any(axis=1)).tolist():
+            service, source = all_series[row]
+            failed = has_failed[row]
+            if source == CHECKS:
+                failing_checks += [(service, start) for start in starts[failed].tolist()]
+            else:
+                shares = bad[row, failed] / (good[row, failed] + bad[row, failed])
+                self._counts(service, source).chunks.append(np.array([starts[failed], shares]))
+        return failing_checks
+
+    def _add_watched(self, series: _Series, start: int, end: int) -> None:
+        # An hourly check has counts in only one interval of twelve, but it watches the whole hour.
+        step = self._step(series.service) if series.source == CHECKS else INTERVAL_SECONDS
+        insert(self._counts(series.service, series.source).watched, start // step * step, ceil(end / step) * step)
+
+    def _series_of(self, key: TotalKey, *, with_checks: bool) -> _Series | None:
+        """Return the series that a key's counts belong to, or None if they do not count for uptime."""
+        service = self._service_of(key)
+        source = (key.vantage, key.level)
         if not service or key.recused or key.at_node or source not in SOURCES:
             return None
-        if _is_probe(key):
-            return (service, CHECKS) if with_checks else None
-        return service, TABLE_PROBES if key.vantage is Vantage.CANARY else SOURCES.index(source)
+        if _is_of_check(key):
+            return _Series(service, CHECKS) if with_checks else None
+        if key.vantage is Vantage.CANARY:
+            return _Series(service, TABLE_PROBES)
+        return _Series(service, SOURCES.index(source))
 
     def _service_of(self, key: TotalKey) -> str:
         return self._inventory.renames.name(service_of_key(key) or "")
 
     def _step(self, service: str, check: str | None = None) -> int:
         """Return the time in which each location has a result of a check, or of any: a whole number of intervals."""
-        checks = known.checks.values() if (known := self._inventory.services.get(service)) else ()
-        seconds = min((each.interval_seconds for each in checks if check in (None, each.id)), default=1.0)
-        return ceil(seconds / INTERVAL_SECONDS) * INTERVAL_SECONDS
+        settings = self._inventory.services.get(service)
+        if settings is None:
+            return INTERVAL_SECONDS
+        intervals = [each.interval_seconds for each in settings.checks.values() if check is None or each.id == check]
+        return ceil(min(intervals, default=1.0) / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
-    def add_checks(
-        self, totals: Totals, services: set[str], unexplained: Callable[[str, Stretch, float], float]
-    ) -> None:
+    # --- Totals by check: the estimated failures of checks ---
+
+    def add_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
         """Estimate the shares of these services from totals by check, as far as the record leaves them ``unexplained``."""
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
-            if _is_probe(key) and not key.recused and self._service_of(key) in services:
-                keys_by_check[self._service_of(key), key.endpoint or ""].append(number)
-        order = np.argsort(totals.key, kind="stable")
-        firsts = np.searchsorted(totals.key[order], np.arange(len(totals.keys) + 1))
+            service = self._service_of(key)
+            if service in services and _is_of_check(key) and not key.recused:
+                keys_by_check[service, key.endpoint or ""].append(number)
+
+        # The rows are sorted by key once. Searching all of them for each check would take too long.
+        sorted_rows = np.argsort(totals.key, kind="stable")
+        first_row_of_key = np.searchsorted(totals.key[sorted_rows], np.arange(len(totals.keys) + 1))
         for (service, check), keys in keys_by_check.items():
-            own = totals.take(np.concatenate([order[firsts[key] : firsts[key + 1]] for key in keys]))
-            step, known = self._step(service, check), self._inventory.services.get(service)
-            settings = known.checks.get(check) if known else None
-            probe_seconds = settings.interval_seconds / settings.address_count if settings else step
-            failures = [
-                (at, rest)
-                for start, share in _shares_at_quorum(own, step, probe_seconds, known.quorum if known else None)
-                if (rest := unexplained(service, Stretch(start, start + step, share), probe_seconds))
-                for at in range(start, start + step, INTERVAL_SECONDS)
-            ]
-            if failures:
-                self._counts(service, CHECKS).chunks.append(np.array(failures).T)
+            rows = [sorted_rows[first_row_of_key[key] : first_row_of_key[key + 1]] for key in keys]
+            self._add_check(service, check, totals.take(np.concatenate(rows)), unexplained)
+
+    def _add_check(self, service: str, check: str, totals: Totals, unexplained: Unexplained) -> None:
+        step = self._step(service, check)
+        probe_seconds: float = step
+        quorum = None
+        if settings := self._inventory.services.get(service):
+            quorum = settings.quorum
+            if check in settings.checks:
+                probe_seconds = settings.checks[check].interval_seconds / settings.checks[check].address_count
+
+        failures = []
+        for start, counted_share in shares_at_quorum(totals, step, probe_seconds, quorum):
+            share = unexplained(service, Stretch(start, start + step, counted_share), probe_seconds)
+            if share:
+                failures += [(at, share) for at in range(start, start + step, INTERVAL_SECONDS)]
+        if failures:
+            self._counts(service, CHECKS).chunks.append(np.array(failures).T)
 
 
-def _is_probe(key: TotalKey) -> bool:
+def _is_of_check(key: TotalKey) -> bool:
     """Return whether checks made these counts. A service's request counters have the same operation."""
     return key.vantage is Vantage.CANARY and is_check(key.operation)
 
 
-def _grid(totals: Totals, rows: Ints, columns: Ints) -> tuple[Floats, Floats]:
-    """Sum the good and the bad counts by row and column. There is room for a row for each key, and one more."""
-    width, height = int(columns.max()) + 1, len(totals.keys) + 1
-    cells = rows * width + columns
-    succeeded, failed = good_and_bad(totals)
-    planned = failed * np.array([key.excluded for key in totals.keys])[totals.key]  # watched, but no downtime
-    good, bad = (
-        np.bincount(cells, counts, height * width).reshape(height, width)
-        for counts in (succeeded + planned, failed - planned)
-    )
-    return good.astype(np.float64, copy=False), bad.astype(np.float64, copy=False)
+def _are_inside(times: Ints, spans: Sequence[Span]) -> NDArray[np.bool_]:
+    """Return for each time whether it lies in one of the spans: it does if an odd number of their edges precede it."""
+    edges_passed = np.searchsorted(np.ravel(spans), times, side="right")
+    are_inside: NDArray[np.bool_] = edges_passed % 2 == 1
+    return are_inside
 
 
-def _shares_at_quorum(totals: Totals, step: int, probe_seconds: float, quorum: int | None) -> list[tuple[int, float]]:
-    """Return the start and the failed share of each step in which enough locations saw one check fail.
-
-    Where probing starts or stops within a step, each probe stands for ``probe_seconds``, and not for all of it.
-    """
-    if not len(totals.key):
-        return []
-    numbers, own_key = np.unique(totals.key, return_inverse=True)
-    keys = tuple(totals.keys[number] for number in numbers)
-    own, first = (
-        Totals(totals.kind, keys, own_key, totals.start, totals.version, totals.counts),
-        totals.start.min() // step,
-    )
-    good, bad = (grid[:-1] for grid in _grid(own, own_key, totals.start // step - first))
-    is_there = np.array([[key.zone == zone for key in keys] for zone in {key.zone for key in keys}])
-    is_retry = np.array([key.level is Level.CONFIRM for key in keys])
-    planned, retries = is_there & ~is_retry, is_there & is_retry
-    failed, probes = planned @ bad, planned @ (good + bad)
-    is_refuted = (failed == 1) & (retries @ good > 0) & (retries @ bad == 0)
-    has_probes = np.pad(probes > 0, ((0, 0), (1, 1)))
-    is_edge = ~(has_probes[:, :-2] & has_probes[:, 2:])
-    worst_first = -np.sort(
-        -failed * ~is_refuted / np.maximum(probes, 1 + is_edge * (step // probe_seconds - 1)), axis=0
-    )
-    voters = (probes > 0).sum(axis=0)
-    needed = np.clip(voters, 1, quorum) if quorum else voters // 2 + 1
-    shares = worst_first[needed - 1, np.arange(len(needed))]
-    return [(int(first + column) * step, float(shares[column])) for column in np.flatnonzero(shares)]
+def _runs_of_true(grid: NDArray[np.bool_]) -> list[tuple[int, int, int]]:
+    """Return each run of true cells in a grid's rows: its row, its first column, and the column after its last."""
+    rows, columns = np.nonzero(np.diff(grid, prepend=False, append=False))
+    # The value changes twice for each run, so the changes come in pairs.
+    return list(zip(rows[0::2].tolist(), columns[0::2].tolist(), columns[1::2].tolist(), strict=True))

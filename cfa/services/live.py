@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence
 from copy import deepcopy
 from math import inf
+from typing import NamedTuple
 
 import msgspec
 
@@ -27,23 +28,38 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 logger = logging.getLogger("cfa.api")
 
-REFRESH_SECONDS, COUNTS_REFRESH_SECONDS = 5.0, 30.0
+REFRESH_SECONDS = 5.0
+"""The ledger's exclusions are read at most this often."""
+COUNTS_REFRESH_SECONDS = 30.0
+"""Its counts are read at most this often, unless the exclusions have changed."""
 WAIT_SECONDS = 1.0
+"""A request waits at most this long for a read. After that it gets the figures of the read before."""
 UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
+"""The ledger's latest intervals may still change, so they are read again each time."""
+
+
+class _Basis(NamedTuple):
+    """What the counts that were read depend on. If it changes, all are read again."""
+
+    exclusions: list[LedgerExclusion]
+    has_counted_services: bool
 
 
 class LiveUptime:
     """The source of the book for the API and for reports. A slow ledger delays no request for long."""
 
     def __init__(self, engine: Engine, store: StateStore, ledgers: Sequence[CollectorClient] = ()) -> None:
-        self._engine, self._store, self._ledgers = engine, store, CombinedLedgers(ledgers) if ledgers else None
+        self._engine = engine
+        self._store = store
+        self._ledgers = CombinedLedgers(ledgers) if ledgers else None
         self.maintenance = MaintenanceLog()
         self._exclusions: list[LedgerExclusion] = []
         self._shares: LedgerShares | None = None
         self._read: list[Span] = []
-        self._read_for: object = None
-        """The exclusions and the kinds of service for which the intervals in ``_read`` were read."""
-        self._refreshed_at = self._counted_at = -inf
+        """The times whose counts have been read, and will not change."""
+        self._basis: _Basis | None = None
+        self._refreshed_at = -inf
+        self._counted_at = -inf
         self._task: asyncio.Task[None] | None = None
 
     def book(self) -> UptimeBook:
@@ -69,8 +85,10 @@ class LiveUptime:
         """Read new maintenance, and wait briefly for a read of the ledgers that is due."""
         await self._read_journal()
         is_due = time.monotonic() - self._refreshed_at >= REFRESH_SECONDS
-        if self._ledgers and is_due and (self._task is None or self._task.done()):
-            self._refreshed_at, self._task = time.monotonic(), asyncio.create_task(self._read_ledgers(self._ledgers))
+        is_reading = self._task is not None and not self._task.done()
+        if self._ledgers and is_due and not is_reading:
+            self._refreshed_at = time.monotonic()
+            self._task = asyncio.create_task(self._read_ledgers(self._ledgers))
         if self._task and not self._task.done():
             await asyncio.wait({self._task}, timeout=self._refreshed_at + WAIT_SECONDS - time.monotonic())
 
@@ -83,6 +101,7 @@ class LiveUptime:
     async def _read_journal(self) -> None:
         if self.maintenance.applied != self._engine.evaluator.triage.applied:
             journal = await self._store.run(self._store.actions_after, self.maintenance.applied)
+            # Another request may have read some of them meanwhile.
             self.maintenance.extend([each for each in journal if each.number > self.maintenance.applied])
 
     async def _read_ledgers(self, ledgers: CombinedLedgers) -> None:
@@ -94,21 +113,34 @@ class LiveUptime:
 
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
         """Read the intervals that are new or may have changed: all for counters, and the unrecorded ones for checks."""
-        evaluator, inventory = self._engine.evaluator, self._engine.config.inventory
-        checked = {name for name, each in inventory.services.items() if each.checks} | {
-            *evaluator.checks.recorder.watched.services
-        }
-        has_counters = bool({service_of(table) for table in evaluator.counted_tables} - checked - {None})
-        read_for = (self._exclusions, has_counters)
-        if read_for == self._read_for and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
+        evaluator = self._engine.evaluator
+        inventory = self._engine.config.inventory
+        with_checks = {name for name, service in inventory.services.items() if service.checks}
+        with_checks |= evaluator.checks.recorder.watched.services.keys()
+        with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
+        basis = _Basis(self._exclusions, has_counted_services=bool(with_counters - with_checks))
+        if basis == self._basis and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
             return
-        book, read = self.book(), self._read if read_for == self._read_for else []
-        book.shares, start, end = LedgerShares(inventory), book.record.since, interval_of(book.at) + INTERVAL_SECONDS
-        needed = [(start, end)] if has_counters else book.unrecorded(start, end) if checked else []
-        for since, until in subtract(needed, read):
+        already_read = self._read if basis == self._basis else []
+
+        book = self.book()
+        start = book.record.since
+        end = interval_of(book.at) + INTERVAL_SECONDS
+        needed: list[Span] = []
+        if basis.has_counted_services:
+            needed = [(start, end)]
+        elif with_checks:
+            needed = book.unrecorded(start, end)
+
+        # The new counts are collected apart, so that a request that arrives meanwhile sees no half-read state.
+        book.shares = LedgerShares(inventory)
+        for since, until in subtract(needed, already_read):
             await read_shares(book, ledgers, int(since), int(until))
-        self._shares = self._shares or LedgerShares(inventory)
-        self._shares.keep(start, read[-1][1] if read else start)
+        if self._shares is None:
+            self._shares = LedgerShares(inventory)
+        self._shares.keep(start, max((until for _, until in already_read), default=start))
         self._shares.merge(book.shares)
-        self._read = clip(union([*read, *needed]), start, end - UNSEALED_SECONDS)
-        self._read_for, self._counted_at = read_for, time.monotonic()
+
+        self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
+        self._basis = basis
+        self._counted_at = time.monotonic()

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from prometheus_client.core import Metric
 
 from cfa.services.board import ServiceBoard
-from cfa.services.states import STATES
+from cfa.services.state_rule import STATES
 from cfa.services.window_counts import windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
 from fivenines_core.wire.api_services import Service
@@ -24,6 +24,7 @@ _FIELDS = {
     "burn_rate": ("cfa_service_burn_rate", "Failure ratio of the last hour divided by the allowed ratio"),
     "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected end of the earned budget, Unix time"),
 }
+"""The fields of a service that are exported as they are, each with its metric's name and help text."""
 _VERDICTS = {"met": 0, None: 1, "not_enough_watched": 1, "missed": 2}
 _JOB_FIELDS = {
     "last_ping_at": ("cfa_job_last_ping_timestamp_seconds", "Unix time of the job's latest ping of any kind"),
@@ -37,10 +38,24 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
     """Yield the service metrics in chunks. An unknown value has no sample. ``blips`` counts them by service."""
     yield gauge("cfa_services", "Services by state", board.count_by_state(), "state")
     for numbers in chunk_rows(board.order):
-        yield from _families(board, numbers, blips)
+        rows = {number: board.row(number) for number in numbers}
+        services = list(rows.values())
+        yield from _state_metrics(services)
+        yield from _uptime_metrics(board, {number: row for number, row in rows.items() if row.has_uptime})
+        yield from _job_metrics(services)
+        yield from _paging_metrics(services, blips)
+        yield from _count_metrics(board, rows)
+        yield from _incident_metrics(services)
 
 
-def _uptime_families(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator[Metric]:
+def _state_metrics(services: list[Service]) -> Iterator[Metric]:
+    states = {row.name: STATES.index(row.state) for row in services}
+    yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
+    for field, (metric, text) in _FIELDS.items():
+        yield gauge(metric, text, {row.name: getattr(row, field) for row in services}, "service")
+
+
+def _uptime_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator[Metric]:
     ratios = {(row.name, "30d"): row.uptime for row in rows.values()}
     ratios |= {(row.name, "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
     yield gauge("cfa_service_uptime_ratio", "1 - downtime / watched time in the window", ratios, "service", "window")
@@ -50,35 +65,37 @@ def _uptime_families(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterat
     yield gauge("cfa_service_uptime_estimated", "Present if a part of the 30 days is estimated", estimated, "service")
 
 
-def _families(board: ServiceBoard, numbers: list[int], blips: Mapping[str, int]) -> Iterator[Metric]:
-    rows = {board.names[number]: board.row(number) for number in numbers}
-    states = {name: STATES.index(row.state) for name, row in rows.items()}
-    yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
-    for field, (metric, text) in _FIELDS.items():
-        yield gauge(metric, text, {name: getattr(row, field) for name, row in rows.items()}, "service")
-    yield from _uptime_families(board, {n: rows[board.names[n]] for n in numbers if board.has_uptime[n]})
-    jobs = {name: row.job for name, row in rows.items() if row.job}
+def _job_metrics(services: list[Service]) -> Iterator[Metric]:
     for field, (metric, text) in _JOB_FIELDS.items():
-        yield gauge(metric, text, {name: getattr(job, field) for name, job in jobs.items()}, "service")
-    checked = {name: row for name, row in rows.items() if row.page_after_reason}
-    waits = {(name, row.page_after_reason): row.page_after_seconds for name, row in checked.items()}
+        yield gauge(metric, text, {row.name: getattr(row.job, field) for row in services if row.job}, "service")
+
+
+def _paging_metrics(services: list[Service], blips: Mapping[str, int]) -> Iterator[Metric]:
+    with_checks = [row for row in services if row.page_after_reason]
+    waits = {(row.name, row.page_after_reason): row.page_after_seconds for row in with_checks}
     yield gauge("cfa_service_page_after_seconds", "Downtime after which the service pages", waits, "service", "reason")
-    yield gauge(
-        "cfa_service_blips", "Blips of the last 30 days", {name: blips.get(name, 0) for name in checked}, "service"
-    )
-    ratios = {
-        (board.names[number], window): values.availability
-        for number in numbers
-        for window, values in windows_view(board.counts[:, number]).items()
-    }
+    blip_counts = {row.name: blips.get(row.name, 0) for row in with_checks}
+    yield gauge("cfa_service_blips", "Blips of the last 30 days", blip_counts, "service")
+
+
+def _count_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator[Metric]:
+    ratios = {}
+    attempts = {}
+    for number, row in rows.items():
+        for window, counts in windows_view(board.counts[:, number]).items():
+            ratios[row.name, window] = counts.availability
+        attempts[row.name, "good"] = row.good
+        attempts[row.name, "bad"] = row.bad
     yield gauge("cfa_service_availability_ratio", "good / (good + bad) in the window", ratios, "service", "window")
-    attempts = {(name, result): getattr(row, result) for name, row in rows.items() for result in ("good", "bad")}
     yield gauge("cfa_service_attempts", "Attempts of the last 30 days", attempts, "service", "result")
-    limits = {name: row.slow_ms and row.slow_ms / 1000 for name, row in rows.items()}
+    limits = {row.name: row.slow_ms / 1000 for row in rows.values() if row.slow_ms is not None}
     yield gauge("cfa_service_slow_limit_seconds", "Latency above which a response is slow", limits, "service")
+
+
+def _incident_metrics(services: list[Service]) -> Iterator[Metric]:
     starts = {
-        (name, incident.id, incident.severity): incident.first_failure_at
-        for name, row in rows.items()
+        (row.name, incident.id, incident.severity): incident.first_failure_at
+        for row in services
         for incident in row.incidents
     }
     labels = ("service", "incident", "severity")

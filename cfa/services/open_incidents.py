@@ -7,6 +7,7 @@ from cfa.detectors.jobs.state import Job
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
+from cfa.incidents.source import Source
 from cfa.services.catalogue import ServiceCatalogue
 
 
@@ -21,33 +22,58 @@ class OpenIncident(NamedTuple):
 def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[str, Job]) -> list[OpenIncident]:
     """Return the open incidents that the service has not left, beginning with those in which it fails."""
     found = []
-    for incident in (each for each in incidents if each.state == "open"):
-        part = next((part for part in incident.affected if part.service == service), None)
-        state, back_at = (part.state, part.recovered_at) if part else ("failing", recovered_at(incident, jobs))
-        if state != "recovered":
-            found.append(OpenIncident(incident, state == "failing" and not (back_at or is_note(incident)), back_at))
+    for incident in incidents:
+        if incident.state != "open":
+            continue
+        part = incident.part_of(service)
+        if part and part.state == "recovered":
+            continue
+        is_pending = part is not None and part.state == "pending"
+        back_at = part.recovered_at if part else recovered_at(incident, jobs)
+        fails = not is_pending and back_at is None and not is_note(incident)
+        found.append(OpenIncident(incident, fails, back_at))
     return sorted(found, key=lambda each: not each.fails)
 
 
 def is_note(incident: Incident) -> bool:
     """Return whether the services work despite the incident: it is about a certificate or a minority of locations."""
-    is_of_location = bool(incident.affected) and all(
-        "observer_zone" in part.scope or (incident.severity == "ticket" and part.downtime_seconds == 0)
-        for part in incident.affected
-    )
-    return is_of_location or incident.reason == CertificateExpiryDetector.reason
+    if incident.reason == CertificateExpiryDetector.reason:
+        return True
+    if incident.source is not Source.CHECKS:
+        return False
+    for part in incident.affected:
+        is_of_one_location = "observer_zone" in part.scope
+        # A chronic ticket has no downtime if too few locations see its failures.
+        is_below_quorum = incident.severity == "ticket" and part.downtime_seconds == 0
+        if not is_of_one_location and not is_below_quorum:
+            return False
+    return True
 
 
 def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:
     """Return since when everything in an open incident has worked again, or None."""
     if incident.state != "open":
         return None
-    if incident.job and (job := jobs.get(incident.scope.get("service", ""))):
-        if job.failure:
+    if incident.source is Source.JOB:
+        job = jobs.get(incident.scope.get("service", ""))
+        return _job_recovered_at(job) if job else None
+    times = []
+    for part in incident.affected:
+        if part.state == "recovered":
+            continue
+        if part.recovered_at is None:
             return None
-        return job.state.healthy[-1][0] if job.state.is_confirmed else job.state.last_success_at
-    times = [part.recovered_at or 0.0 for part in incident.affected if part.state != "recovered"]
-    return max(times) if times and all(times) else None
+        times.append(part.recovered_at)
+    return max(times, default=None)
+
+
+def _job_recovered_at(job: Job) -> float | None:
+    if job.failure:
+        return None
+    if not job.state.is_confirmed:
+        return job.state.last_success_at
+    healthy_since, _ = job.state.healthy[-1]
+    return healthy_since
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
@@ -61,18 +87,14 @@ def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
 def incidents_by_service(
     evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident]
 ) -> dict[int, list[Incident]]:
-    """Group incidents by service number, worst first.
-
-    An incident from request counters names only its worst tables. The others are taken from the detector's alert.
-    """
-    alerts = evaluator.counters.alerts.open if evaluator.counters else ()
-    subjects_by_incident = {alert.incident.id: alert.subjects().tolist() for alert in alerts if alert.incident}
+    """Group incidents by service number, worst first."""
+    # An incident from request counters names only its worst tables. The others are taken from the detector's alert.
+    counter_alerts = evaluator.counters.alerts.open if evaluator.counters else []
+    subjects = {alert.incident.id: alert.subjects().tolist() for alert in counter_alerts if alert.incident}
     by_service: dict[int, list[Incident]] = {}
     for incident in worst_first(incidents):
-        named = map(catalogue.number, catalogue.services_of(incident))
-        for number in {
-            *named,
-            *(catalogue.of_subject[subject] for subject in subjects_by_incident.get(incident.id, ())),
-        }:
+        numbers = {catalogue.number(service) for service in catalogue.services_of(incident)}
+        numbers |= {catalogue.of_subject[subject] for subject in subjects.get(incident.id, ())}
+        for number in numbers:
             by_service.setdefault(number, []).append(incident)
     return by_service

@@ -13,6 +13,7 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 
 _SAME_START_SECONDS = 60.0
 _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
+"""The conditions of an exclusion that every check meets, and that therefore do not narrow its scope."""
 
 
 class PlannedWork(msgspec.Struct, frozen=True):
@@ -34,43 +35,48 @@ class PlannedWork(msgspec.Struct, frozen=True):
 
 def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
     """Return the occurrences of maintenance that was added with ``--exclude``."""
-    return [
-        PlannedWork(
-            window.start, window.end, _without(window.mute.scope, "region"), window.mute.exclusion, window.mute.needs
-        )
-        for window in windows
-        if (window.mute.exclude or window.mute.exclusion is not None)
-        and fnmatchcase(region, window.mute.scope.get("region", "*"))
-    ]
+    works = []
+    for window in windows:
+        mute = window.mute
+        # A window of an older release has only its exclusion to show that it was added with --exclude.
+        is_excluded = mute.exclude or mute.exclusion is not None
+        scope = dict(mute.scope)
+        region_pattern = scope.pop("region", "*")
+        if is_excluded and fnmatchcase(region, region_pattern):
+            works.append(PlannedWork(window.start, window.end, scope, mute.exclusion, mute.needs))
+    return works
 
 
 def planned_work(
     windows: Sequence[PlannedWork], exclusions: Iterable[LedgerExclusion], renames: Renames, at: float
 ) -> list[PlannedWork]:
-    """Return all excluded times up to ``at``. A window's own times count, unless its exclusion was undone."""
-    work = list(windows)
+    """Return all excluded times up to ``at``, in whole seconds.
+
+    An exclusion may be the ledger's copy of a window. Then the window's more exact times count, unless it was undone.
+    """
+    works = list(windows)
     for exclusion in exclusions:
-        # Each collector numbers its own exclusions.
-        own = [
-            w for w in windows if w.exclusion == exclusion.id and abs(w.start - exclusion.start) < _SAME_START_SECONDS
-        ]
-        if own and not exclusion.in_force:
-            work = [each for each in work if each not in own]
-        elif exclusion.in_force and not own:
-            work.append(PlannedWork(exclusion.start, exclusion.end, _scope_of(exclusion, renames)))
+        own_windows = [window for window in windows if _belong_together(window, exclusion)]
+        if not exclusion.in_force:
+            works = [work for work in works if work not in own_windows]
+        elif not own_windows:
+            works.append(PlannedWork(exclusion.start, exclusion.end, _scope_of(exclusion, renames)))
     return [
-        PlannedWork(round(each.start), round(min(each.end, at)), each.scope, needs=each.needs)
-        for each in work
-        if each.start < at
+        PlannedWork(round(work.start), round(min(work.end, at)), work.scope, needs=work.needs)
+        for work in works
+        if work.start < at
     ]
 
 
-def _without(scope: Mapping[str, str], key: str) -> dict[str, str]:
-    return {name: value for name, value in scope.items() if name != key}
+def _belong_together(window: PlannedWork, exclusion: LedgerExclusion) -> bool:
+    # Each collector numbers its own exclusions, so the number alone may be another one's.
+    return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < _SAME_START_SECONDS
 
 
 def _scope_of(exclusion: LedgerExclusion, renames: Renames) -> dict[str, str]:
+    """Return an exclusion's conditions as a scope of patterns. In the ledger, a check's "table" is its service."""
     scope = dict(exclusion.where.items() - _ALL_CHECKS)
-    if service := scope.pop("table", None) or scope.get("service"):
+    service = scope.pop("table", None) or scope.get("service")
+    if service:
         scope["service"] = renames.name(service)
     return {key: glob.escape(value) for key, value in scope.items()}

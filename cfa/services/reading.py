@@ -28,9 +28,14 @@ CHUNK_BYTES = 10_000_000
 def chunk_seconds(inventory: Inventory, kind: str) -> int:
     """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
     checks = [check for service in inventory.services.values() for check in service.checks.values()]
-    keys = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
-    hour_bytes = keys * (3600 // INTERVAL_SECONDS) * (3 + len(KINDS[kind])) * 8
-    return 3600 * next((hours for hours in (24, 12, 8, 6, 4, 3, 2) if hours * hour_bytes <= CHUNK_BYTES), 1)
+    # Sums by table have at most one key for each check. Sums by check have one for each of its locations.
+    key_count = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
+    rows_per_hour = key_count * (3600 // INTERVAL_SECONDS)
+    row_bytes = 8 * (3 + len(KINDS[kind]))  # its key, start and version, and then its counts
+    for hours in (24, 12, 8, 6, 4, 3, 2):
+        if hours * rows_per_hour * row_bytes <= CHUNK_BYTES:
+            return hours * 3600
+    return 3600
 
 
 def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
@@ -43,10 +48,14 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
     """Add a chunk of totals by table to the book. The larger totals by check are read only to estimate failures."""
     if not len(tables.start):
         return
-    start, end = int(tables.start.min()), int(tables.start.max()) + INTERVAL_SECONDS
+    start = int(tables.start.min())
+    end = int(tables.start.max()) + INTERVAL_SECONDS
     failing = book.shares.add_tables(tables, book.unrecorded(start, end))
-    for since, until in split(start, end, chunk_seconds(book.inventory, "checks")) if failing else ():
-        if services := {service for service, at in failing if since <= at < until}:
+    if not failing:
+        return
+    for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
+        services = {service for service, at in failing if since <= at < until}
+        if services:
             book.shares.add_checks(await ledger.totals("checks", since, until), services, book.unexplained_share)
 
 
@@ -54,6 +63,9 @@ async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: i
     """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
     for span in split(start, end, chunk_seconds(book.inventory, "tables")):
         await add_totals(book, ledger, await ledger.totals("tables", *span))
+
+
+# The next four types describe only those parts of a snapshot that uptime needs. The rest is not decoded.
 
 
 class _StoredChecks(msgspec.Struct):
@@ -78,11 +90,17 @@ class _StoredSnapshot(msgspec.Struct):
 def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) -> dict[str, RunTally]:
     """Return the runs of a snapshot's jobs, with the pings that were stored after it."""
     runs = {name: job.tally for name, job in jobs.items()}
-    if database.execute("SELECT 1 FROM sqlite_master WHERE name = 'jobs'").fetchone():
-        for name, body in database.execute("SELECT service, body FROM jobs"):
-            with contextlib.suppress(msgspec.DecodeError):  # as in the engine, the snapshot stands in for a damaged row
-                if (job := msgspec.json.decode(body, type=_StoredJob)).pings > jobs.get(name, _StoredJob()).pings:
-                    runs[name] = job.tally
+    # The file of an older release has no such table.
+    if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'jobs'").fetchone():
+        return runs
+    for name, body in database.execute("SELECT service, body FROM jobs"):
+        try:
+            job = msgspec.json.decode(body, type=_StoredJob)
+        except msgspec.DecodeError:
+            continue  # as in the engine, the snapshot stands in for a damaged row
+        pings_in_snapshot = jobs[name].pings if name in jobs else 0
+        if job.pings > pings_in_snapshot:
+            runs[name] = job.tally
     return runs
 
 
@@ -93,7 +111,8 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
         with contextlib.closing(connect_read_only(path)) as database:
             row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
-            outages, runs = read_outages(database, since), _read_job_runs(database, stored.jobs.jobs)
+            outages = read_outages(database, since)
+            runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error

@@ -5,17 +5,18 @@ neither planned work nor unwatched time counts. Uptime is 1 − downtime ÷ watc
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
 from cfa.detectors.checks.record import RecordedOutage
-from cfa.services.estimate import IntervalShares
+from cfa.services.interval_shares import IntervalShares
 from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union, worst_of
 
 MIN_WATCHED = 0.9
+"""An objective counts as met only if at least this fraction of the period was watched."""
 Verdict = Literal["met", "missed", "not_enough_watched"]
 
 
@@ -58,9 +59,22 @@ class DowntimeRow:
 
 
 class _Piece(NamedTuple):
+    """A part of an outage that is either wholly planned or wholly unplanned."""
+
     stretch: Stretch
     outage: RecordedOutage
     is_planned: bool
+
+    def cut_to(self, spans: Iterable[Span]) -> "list[_Piece]":
+        """Return a piece like this one for each of these parts of it."""
+        return [_Piece(Stretch(start, end, self.stretch.share), self.outage, self.is_planned) for start, end in spans]
+
+
+class _Downtime(NamedTuple):
+    """Seconds of downtime."""
+
+    unplanned: float = 0.0
+    planned: float = 0.0
 
 
 class Timeline:
@@ -77,69 +91,97 @@ class Timeline:
         shares: IntervalShares,
         planned: Sequence[PlannedWork],
     ) -> None:
-        self.service, self._shares = service, shares
-        self.watched = (
-            union([*recorded, *shares.watched]) if recorded and shares.watched else recorded or shares.watched
-        )
+        self.service = service
+        # Most services have only one of the two, which then needs no sorting.
+        self.watched = recorded or shares.watched
+        if recorded and shares.watched:
+            self.watched = union([*recorded, *shares.watched])
         self.planned = union((work.start, work.end) for work in planned if not work.scope)
         """The times of excluded work on the whole service."""
-        self._unplanned = shares.outside(self.planned) if self.planned and shares.watched else shares
+        self._shares = shares
+        self._unplanned_shares = shares.outside(self.planned) if self.planned and shares.watched else shares
         self._pieces = self._cut(outages, [work for work in planned if work.scope]) if outages else []
 
     def _cut(self, outages: Sequence[RecordedOutage], partial_work: Sequence[PlannedWork]) -> list[_Piece]:
-        """Return the watched downtime in order. Where planned and other downtime overlap, the other counts."""
-        unplanned, planned = list[_Piece](), list[_Piece]()
+        """Return the watched downtime in order, without overlaps."""
+        unplanned: list[_Piece] = []
+        planned: list[_Piece] = []
         for outage in outages:
-            own = [(work.start, work.end) for work in partial_work if work.covers(outage.scope)]
-            excluded = union([*self.planned, *own]) if own else self.planned
-            for start, end, share in outage.stretches:
-                seen = clip(self.watched, start, end)
+            covering = [(work.start, work.end) for work in partial_work if work.covers(outage.scope)]
+            excluded = union([*self.planned, *covering]) if covering else self.planned
+            for stretch in outage.stretches:
+                seen = clip(self.watched, stretch.start, stretch.end)
                 if excluded:
-                    planned += [_Piece(Stretch(*span, share), outage, True) for span in intersect(seen, excluded)]
+                    planned += _Piece(stretch, outage, is_planned=True).cut_to(intersect(seen, excluded))
                     seen = subtract(seen, excluded)
-                unplanned += [_Piece(Stretch(*span, share), outage, False) for span in seen]
-        counted = _without_overlaps(unplanned)
-        taken = [piece.stretch[:2] for piece in counted]
-        for stretch, outage, _ in _without_overlaps(planned):
-            counted += [_Piece(Stretch(*span, stretch.share), outage, True) for span in subtract([stretch[:2]], taken)]
-        return sorted(counted, key=lambda piece: piece.stretch)
+                unplanned += _Piece(stretch, outage, is_planned=False).cut_to(seen)
+
+        # Work on one address does not excuse another's failure at the same time. The unplanned downtime counts.
+        pieces = _without_overlaps(unplanned)
+        unplanned_spans = [piece.stretch.span for piece in pieces]
+        for piece in _without_overlaps(planned):
+            pieces += piece.cut_to(subtract([piece.stretch.span], unplanned_spans))
+        return sorted(pieces, key=lambda piece: piece.stretch)
 
     def _between(self, start: float, end: float) -> Iterator[_Piece]:
+        """Yield the recorded pieces in a period, cut off at its edges."""
         first = bisect_right(self._pieces, start, key=lambda piece: piece.stretch.end)
         stop = bisect_left(self._pieces, end, key=lambda piece: piece.stretch.start)
         for (since, until, share), outage, is_planned in self._pieces[first:stop]:
             yield _Piece(Stretch(max(start, since), min(end, until), share), outage, is_planned)
 
-    def _from_shares(self, start: float, end: float) -> tuple[float, float]:
-        """Return the ledger's unplanned and planned downtime."""
-        down = self._unplanned.seconds_in([(start, end)])
-        return down, max(0.0, self._shares.seconds_in([(start, end)]) - down) if self.planned else 0.0
+    def _from_shares(self, start: float, end: float) -> _Downtime:
+        """Return a period's downtime by the ledger."""
+        if not self._shares.watched:
+            return _Downtime()
+        unplanned = self._unplanned_shares.seconds_in([(start, end)])
+        if not self.planned:
+            return _Downtime(unplanned)
+        total = self._shares.seconds_in([(start, end)])
+        return _Downtime(unplanned, planned=max(0.0, total - unplanned))
+
+    def _downtime(self, start: float, end: float) -> _Downtime:
+        """Return a period's downtime by the ledger and the record together, to the millisecond."""
+        unplanned, planned = self._from_shares(start, end)
+        for piece in self._between(start, end):
+            if piece.is_planned:
+                planned += piece.stretch.seconds
+            else:
+                unplanned += piece.stretch.seconds
+        return _Downtime(round(unplanned, 3), round(planned, 3))
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
         """Return the figures of a period, which may end in the future."""
-        watched, allowed = length(clip(self.watched, start, end)), round((1.0 - objective) * (end - start), 6)
+        watched = length(clip(self.watched, start, end))
+        allowed = round((1.0 - objective) * (end - start), 6)
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        seconds = list(self._from_shares(start, end)) if self._shares.watched else [0.0, 0.0]
-        for piece in self._between(start, end) if self._pieces else ():
-            seconds[piece.is_planned] += piece.stretch.seconds
-        down, is_watched = round(seconds[0], 3), watched >= MIN_WATCHED * (end - start)
+        down, planned_down = self._downtime(start, end)
+
+        # Too much downtime is certain however little was watched. Too little is not.
+        verdict: Verdict
+        if down > allowed:
+            verdict = "missed"
+        elif watched >= MIN_WATCHED * (end - start):
+            verdict = "met"
+        else:
+            verdict = "not_enough_watched"
         return Uptime(
             uptime=max(0.0, 1.0 - down / watched),
-            uptime_verdict="missed" if down > allowed else "met" if is_watched else "not_enough_watched",
+            uptime_verdict=verdict,
             downtime_seconds=down,
             downtime_allowed_seconds=allowed,
-            downtime_budget_remaining=round(1.0 - down / allowed, 9) if allowed else float(not down),
+            downtime_budget_remaining=_budget_remaining(down, allowed),
             watched_seconds=watched,
             planned_seconds=length(clip(self.planned, start, end)),
-            planned_downtime_seconds=round(seconds[1], 3),
+            planned_downtime_seconds=planned_down,
             uptime_estimated=self._shares.is_estimate and bool(clip(self._shares.watched, start, end)),
         )
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unplanned downtime of a period, in order."""
         recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_planned]
-        return sorted([*recorded, *self._unplanned.stretches([(start, end)])])
+        return sorted([*recorded, *self._unplanned_shares.stretches([(start, end)])])
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages of a period in order, including those that were wholly planned."""
@@ -147,7 +189,7 @@ class Timeline:
         for piece in self._between(start, end):
             by_outage.setdefault(piece.outage.id, []).append(piece)
         rows = [self._row(pieces) for pieces in by_outage.values()]
-        for since, until in union(stretch[:2] for stretch in self._shares.stretches([(start, end)])):
+        for since, until in union(stretch.span for stretch in self._shares.stretches([(start, end)])):
             down, planned = self._from_shares(since, until)
             rows.append(
                 DowntimeRow(
@@ -163,12 +205,14 @@ class Timeline:
 
     def _row(self, pieces: Sequence[_Piece]) -> DowntimeRow:
         """Sum the pieces of one outage. Its times are those of its unplanned part, if it has one."""
-        outage, unplanned = pieces[0].outage, [piece for piece in pieces if not piece.is_planned]
+        outage = pieces[0].outage
+        unplanned = [piece for piece in pieces if not piece.is_planned]
+        dated = unplanned or pieces
         return DowntimeRow(
             service=self.service,
             kind="blip" if outage.is_blip else "outage",
-            began_at=(unplanned or pieces)[0].stretch.start,
-            ended_at=(unplanned or pieces)[-1].stretch.end,
+            began_at=dated[0].stretch.start,
+            ended_at=dated[-1].stretch.end,
             downtime_seconds=round(sum(piece.stretch.seconds for piece in unplanned), 6),
             planned_downtime_seconds=round(sum(piece.stretch.seconds for piece in pieces if piece.is_planned), 6),
             incident=outage.incident,
@@ -177,7 +221,16 @@ class Timeline:
         )
 
 
+def _budget_remaining(down_seconds: float, allowed_seconds: float) -> float:
+    """Return the fraction of the allowed downtime that is left. An objective of 100 % has all of it or nothing."""
+    if allowed_seconds == 0:
+        return 0.0 if down_seconds else 1.0
+    return round(1.0 - down_seconds / allowed_seconds, 9)
+
+
 def _without_overlaps(pieces: Sequence[_Piece]) -> list[_Piece]:
+    """Cut pieces so that each moment counts once, with the highest share that failed then."""
     if all(before.stretch.end <= after.stretch.start for before, after in pairwise(pieces)):
         return list(pieces)
-    return [_Piece(part, *pieces[index][1:]) for index, part in worst_of([piece.stretch for piece in pieces])]
+    parts = worst_of([piece.stretch for piece in pieces])
+    return [pieces[index]._replace(stretch=part) for index, part in parts]

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from cfa.config.policy import WINDOWS
 from cfa.engine.evaluator import Evaluator
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.api_status import WindowCounts
@@ -16,14 +17,25 @@ from fivenines_core.wire.api_status import WindowCounts
 if TYPE_CHECKING:
     from cfa.detectors.counters.counter_set import CounterSet
 
-SHOWN_WINDOWS = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
+SHOWN_WINDOWS = {name: index for index, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
+"""The index of each window that the API shows, by its name."""
+SHORTEST = SHOWN_WINDOWS["5m"]
+LONGEST = SHOWN_WINDOWS["30d"]
+GOOD_AND_BAD = slice(GOOD, BAD + 1)
+"""The two columns of counts that make up availability. A third holds the excluded ones."""
+_READS = SIDES.index("read")
+_WRITES = SIDES.index("write")
 
 
 def windows_view(counts: Counts) -> dict[str, WindowCounts]:
     """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
-    pairs = zip(SHOWN_WINDOWS, counts[list(SHOWN_WINDOWS.values())].tolist(), strict=True)
-    return {name: WindowCounts(good=good, bad=bad, availability=availability(good, bad)) for name, (good, bad) in pairs}
+    rows = counts.tolist()
+    view = {}
+    for name, window in SHOWN_WINDOWS.items():
+        good, bad = rows[window]
+        view[name] = WindowCounts(good=good, bad=bad, availability=availability(good, bad))
+    return view
 
 
 def subject_counts(counter_set: "CounterSet") -> Counts:
@@ -31,10 +43,12 @@ def subject_counts(counter_set: "CounterSet") -> Counts:
 
     A subject is one table as counted by one source: the servers or the customers.
     """
-    rows = np.stack(
-        [counter_set.tables.rings.sums[kind][:, : counter_set.tables.rows] for kind in (GOOD, BAD)], axis=-1
-    )
-    return np.cumsum(rows[:, 0::2] + rows[:, 1::2], axis=0)
+    tables = counter_set.tables
+    by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
+    # Each subject has two rows in turn: one for its reads, and one for its writes.
+    by_subject = by_row[:, _READS::2] + by_row[:, _WRITES::2]
+    # The rings hold only what each window adds to the next shorter one.
+    return np.cumsum(by_subject, axis=0)
 
 
 def keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
@@ -46,23 +60,36 @@ def _sum_by_service(counts: Counts, owners: Counts, size: int) -> Counts:
     """Sum ``counts[window, row]`` by service. ``owners[row]`` is the number of the row's service."""
     sums = np.zeros((len(counts), size, 2), np.int64)
     np.add.at(sums.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
+    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
     return np.maximum(sums, 0)
 
 
 def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
-    """Return the good and bad probe counts, reads plus writes, indexed by ``[window, service]``."""
-    nodes, owners = keys_and_values(catalogue.of_node)
-    return _sum_by_service(sums[:, nodes, 0, :2] + sums[:, nodes, 1, :2], owners, len(catalogue.numbers))
+    """Return good and bad probes by ``[window, service]``, from ``sums`` by ``[window, scope, side]``."""
+    scopes, owners = keys_and_values(catalogue.of_node)
+    by_scope = sums[:, scopes, _READS, GOOD_AND_BAD] + sums[:, scopes, _WRITES, GOOD_AND_BAD]
+    return _sum_by_service(by_scope, owners, len(catalogue.numbers))
 
 
 def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> Counts:
     """Return each service's request counts, from servers if any, else from customers: both count the same requests."""
-    counts, owners = subject_counts(counter_set), np.array(catalogue.of_subject, np.int64)
+    counts = subject_counts(counter_set)
+    owners = np.array(catalogue.of_subject, np.int64)
     is_server = counter_set.table_index.is_server
-    servers, customers = (
-        _sum_by_service(counts[:, mask], owners[mask], len(catalogue.numbers)) for mask in (is_server, ~is_server)
-    )
-    return np.where(servers[-1].any(axis=1)[:, None], servers, customers)
+    of_servers = _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
+    of_customers = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
+    return _choose(_has_counts(of_servers), of_servers, of_customers)
+
+
+def _has_counts(counts: Counts) -> NDArray[np.bool_]:
+    """Return for each service whether it has any counts in the last 30 days."""
+    has_counts: NDArray[np.bool_] = counts[LONGEST].any(axis=1)
+    return has_counts
+
+
+def _choose(is_first: NDArray[np.bool_], first: Counts, second: Counts) -> Counts:
+    """Return each service's counts from ``first`` or from ``second``."""
+    return np.where(is_first[:, np.newaxis], first, second)
 
 
 class ServiceCounts(NamedTuple):
@@ -76,8 +103,9 @@ class ServiceCounts(NamedTuple):
 def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
-    requests = (
-        counter_counts(evaluator.counters.counter_set, catalogue) if evaluator.counters else np.zeros_like(probes)
-    )
-    is_probed = probes[-1].any(axis=1)
-    return ServiceCounts(np.where(is_probed[:, None], probes, requests), requests, is_probed)
+    if evaluator.counters:
+        requests = counter_counts(evaluator.counters.counter_set, catalogue)
+    else:
+        requests = np.zeros_like(probes)
+    is_probed = _has_counts(probes)
+    return ServiceCounts(shown=_choose(is_probed, probes, requests), requests=requests, is_probed=is_probed)

@@ -34,6 +34,7 @@ from cfa.state.action_rows import ActionRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import StateFile
+from cfa.state.older_notifications import decode_notification
 from cfa.state.outage_rows import create_outages, read_outages, save_outages
 from cfa.state.outbox_rows import OutboxRows
 from cfa.state.people_rows import SCHEMA as _PEOPLE
@@ -311,7 +312,7 @@ class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, ReplicaRows):
         """Return one stored notification, or None."""
         query = "SELECT body FROM outbox WHERE incident = ? AND notify = ? AND n = ? AND destination = ?"
         row = self._db.execute(query, (incident, notify, n, destination)).fetchone()
-        return None if row is None else msgspec.json.decode(row[0], type=Notification)
+        return None if row is None else decode_notification(row[0])
 
     def outages(self, since: float) -> list[RecordedOutage]:
         """Return the services' outages that ended after ``since``."""

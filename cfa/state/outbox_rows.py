@@ -14,6 +14,7 @@ import msgspec
 
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
+from cfa.state.older_notifications import decode_notification
 from fivenines_core.wire.incident import TimelineEntry
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
@@ -58,7 +59,7 @@ class OutboxRows:
             "OR destination IN (SELECT value FROM json_each(?))) GROUP BY destination ORDER BY 2",
             (incident, msgspec.json.encode(destinations).decode()),
         )
-        latest = ((msgspec.json.decode(body, type=Notification), at) for body, _, at in rows)
+        latest = ((decode_notification(body), at) for body, _, at in rows)
         return [each if delivered_at else replace(each, address="") for each, delivered_at in latest]
 
     def notification_counts(self, incident: str) -> dict[str, Counter[str]]:
@@ -148,7 +149,7 @@ class OutboxRows:
             "AND delivered_at IS NOT NULL GROUP BY told.incident",
             (since, destination),
         )
-        latest = [(msgspec.json.decode(body, type=Notification), *others) for body, *others in rows]
+        latest = [(decode_notification(body), *others) for body, *others in rows]
         return [
             each
             for each, number, closed_at in latest
@@ -200,9 +201,7 @@ class OutboxRows:
             "GROUP BY incident ORDER BY number DESC LIMIT ?",
             (since, until, limit),
         ).fetchall()
-        notifications = [
-            (msgspec.json.decode(body, type=Notification), first or logged) for body, first, logged in rows
-        ]
+        notifications = [(decode_notification(body), first or logged) for body, first, logged in rows]
         return [
             at - notification.incident.first_failure_at
             for notification, at in notifications
@@ -233,7 +232,7 @@ class OutboxRows:
 
 def _decode_pending(row: tuple[Any, ...]) -> PendingNotification:
     number, created_at, attempts, next_at, body, error = row
-    notification = msgspec.json.decode(body, type=Notification)
+    notification = decode_notification(body)
     return PendingNotification(
         number=number,
         created_at=created_at,

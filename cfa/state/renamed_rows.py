@@ -10,10 +10,16 @@ from pathlib import Path
 
 import msgspec
 
+from cfa.detectors.checks.record import RecordedOutage
+from cfa.incidents.actions import RecordedAction
+from cfa.incidents.incident import Incident
 from cfa.incidents.renaming import with_current_names
 from fivenines_core.model.renames import Renames
 
 logger = logging.getLogger("cfa")
+
+_TABLES = {"incidents": ("id", Incident), "actions": ("number", RecordedAction), "outages": ("id", RecordedOutage)}
+"""The tables whose rows name services in their ``body``, each with its key column and the type of the body."""
 
 
 def rename_stored_services(path: Path, renames: Renames) -> None:
@@ -24,17 +30,17 @@ def rename_stored_services(path: Path, renames: Renames) -> None:
         with contextlib.closing(sqlite3.connect(path)) as database, database:
             for former, current in renames.current.items():
                 database.execute("UPDATE OR IGNORE jobs SET service = ? WHERE service = ?", (current, former))
-                _rename_in_bodies(database, "incidents", "id", former, renames)
-                _rename_in_bodies(database, "actions", "number", former, renames)
-                _rename_in_bodies(database, "outages", "id", former, renames)
+                for table in _TABLES:
+                    _rename_in_bodies(database, table, former, renames)
     except (sqlite3.Error, msgspec.DecodeError) as error:
         logger.warning("past incidents keep the former names of their services for now: %s", error)
 
 
-def _rename_in_bodies(database: sqlite3.Connection, table: str, key: str, former: str, renames: Renames) -> None:
+def _rename_in_bodies(database: sqlite3.Connection, table: str, former: str, renames: Renames) -> None:
+    key, body_type = _TABLES[table]
     query = f"SELECT {key}, body FROM {table} WHERE instr(CAST(body AS TEXT), ?)"  # noqa: S608 -- constants
     for row_key, body in database.execute(query, (f'"{former}',)).fetchall():
         stored = msgspec.json.decode(body)
-        if (renamed := with_current_names(stored, renames)) != stored:
+        if (renamed := with_current_names(stored, body_type, renames)) != stored:
             update = f"UPDATE {table} SET body = ? WHERE {key} = ?"  # noqa: S608 -- constants
             database.execute(update, (msgspec.json.encode(renamed), row_key))

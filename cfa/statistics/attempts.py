@@ -16,7 +16,7 @@ and so on. Rows from untrusted hosts are kept too; readers filter them out. The 
 
 from bisect import bisect_left
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict
 
 import msgspec
 import numpy as np
@@ -24,6 +24,7 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import RETENTION_SECONDS
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.wire.marks import PackedTimestamps, Timestamp
 
 ROW = np.dtype(
     [
@@ -51,8 +52,8 @@ class FailedAttempt:
     """
 
     sequence: int
-    at: float
-    received: float
+    at: Timestamp
+    received: Timestamp
     place: int
     host: str
     reason: str
@@ -66,8 +67,22 @@ class FailedAttempt:
     asked: str | None = None
 
 
+class _StoredRows(TypedDict):
+    at: PackedTimestamps
+    received: PackedTimestamps
+
+
+class _StoredState(TypedDict):
+    """The parts of the state that hold times."""
+
+    rows: _StoredRows
+    failures: list[FailedAttempt]
+
+
 class RecentAttempts:
     """A buffer of attempt rows, oldest first, plus the details of the failures that were reported individually."""
+
+    stored_type = _StoredState
 
     def __init__(self) -> None:
         self._rows: Rows = np.zeros(4096, ROW)

@@ -22,13 +22,14 @@ which that sum last left zero estimates when the failures began. In the code, ``
 
 from collections.abc import Sequence
 from math import log
-from typing import Any
+from typing import Any, TypedDict
 
 import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.wire.marks import PackedTimestamps, ServiceName, Timestamp
 
 Floats = NDArray[np.float64]
 SeriesKey = tuple[str, ...]
@@ -68,6 +69,18 @@ def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
     return log_threshold - (log(int(passed[-1]) + 1) if len(passed) else 0.0)
 
 
+_StoredSeries = tuple[str, str, str, str, ServiceName]
+"""A :data:`SeriesKey`, whose last value is the table."""
+
+
+class _StoredState(TypedDict):
+    """The parts of the state that hold times or names."""
+
+    _since: PackedTimestamps
+    rate: tuple[float, Timestamp | None]
+    failing: list[tuple[_StoredSeries, Timestamp]]
+
+
 class SequentialTest:
     """The scores of all scopes, in arrays indexed by scope, side and alternative.
 
@@ -75,6 +88,8 @@ class SequentialTest:
     and the failures and successes since. ``_failed`` is true, per host, if that host's latest attempt in the scope
     failed. ``failing`` maps each series whose latest attempt failed to the time of that failure.
     """
+
+    stored_type = _StoredState
 
     def __init__(self, clustering: float = CLUSTERING, *, shared: bool = False) -> None:
         """Start empty. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""

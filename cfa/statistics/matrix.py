@@ -42,6 +42,9 @@ class StatusMatrix:
     missing before a probe is due.
     """
 
+    stored_type = Any
+    """Its state has no names, and :meth:`set_back` moves its times."""
+
     def __init__(self, rare_operations: Mapping[str, float] | None = None) -> None:
         self._rare_operations = dict(rare_operations or {})
         self._zone_activity: dict[str, tuple[float, float]] = {}

@@ -11,6 +11,7 @@ import numpy as np
 
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import Cube
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import Health
 
 LONE_OBSERVER = "lone_witness"
@@ -36,7 +37,7 @@ class UntrustedHost:
 
     host: str
     zone: str
-    since: float
+    since: Timestamp
     reasons: tuple[str, ...]
     itself: bool
 

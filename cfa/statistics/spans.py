@@ -7,16 +7,23 @@ from itertools import pairwise
 from operator import itemgetter
 from typing import NamedTuple
 
-Span = tuple[float, float]
+from fivenines_core.wire.marks import Timestamp
+
+Span = tuple[Timestamp, Timestamp]
 _START, _END = itemgetter(0), itemgetter(1)
 
 
 class Stretch(NamedTuple):
     """A time in which a ``share`` of a service's requests failed."""
 
-    start: float
-    end: float
+    start: Timestamp
+    end: Timestamp
     share: float = 1.0
+
+    @property
+    def span(self) -> Span:
+        """Its start and its end."""
+        return self.start, self.end
 
     @property
     def seconds(self) -> float:

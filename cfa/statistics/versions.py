@@ -10,7 +10,7 @@ from array import array
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Container
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
@@ -58,12 +59,21 @@ def oldest_slot(at: float) -> int:
     return int(at // SLOT_SECONDS) - SLOTS + 1
 
 
+class _StoredState(TypedDict):
+    """The parts of the state that hold times or names. Each witness is a service, its observer, and a length."""
+
+    witnesses: list[tuple[ServiceName, str, str, str, int]]
+    swept_at: Timestamp
+
+
 class VersionHistory:
     """Sparse request counts by service, observer and version.
 
     Most cells are empty, so each observer has a sorted array of integers, with the cell number in the high bits and its
     count in the low bits.
     """
+
+    stored_type = _StoredState
 
     def __init__(self) -> None:
         self.services: dict[str | None, dict[VersionObserver, array[int]]] = {}

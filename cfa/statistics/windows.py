@@ -66,6 +66,9 @@ BLOCK_SLOTS = 12
 class RollingWindows:
     """Rolling counts for all scopes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
 
+    stored_type = Any
+    """Its state has no names, and :meth:`set_back` moves its times."""
+
     def __init__(self) -> None:
         self.capacity = 64
         self._current_buckets: list[int | None] = [None] * len(RESOLUTIONS)

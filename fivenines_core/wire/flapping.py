@@ -6,6 +6,8 @@ open until it has been healthy for a long time. Each return that lasts pages.
 
 from dataclasses import dataclass
 
+from fivenines_core.wire.marks import Timestamp
+
 RETURN_SECONDS = 1_800.0
 """A failure within this time of a recovery is a return."""
 RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
@@ -16,7 +18,7 @@ RETURNED, STAYS_DOWN = "returned", "stays_down"
 class Returns:
     """The returns of one open alert. The latest began at ``since``, and ``lasting`` is the latest that has lasted."""
 
-    since: float
+    since: Timestamp
     count: int = 1
     lasting: int = 0
 

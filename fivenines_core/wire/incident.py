@@ -4,10 +4,11 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from fivenines_core.wire.flapping import Returns
+from fivenines_core.wire.marks import Scope, ServiceName, Timestamp
 from fivenines_core.wire.steps import TimedStep
 
 Severity = Literal["watch", "ticket", "page"]
-Span = tuple[float, float]
+Span = tuple[Timestamp, Timestamp]
 Side = Literal["client", "server", "both"]
 EventName = Literal[
     "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
@@ -84,7 +85,7 @@ class FailureExample:
     that failed if redirects led there, and ``steps`` are those of a journey.
     """
 
-    at: float
+    at: Timestamp
     host: str
     reason: str
     endpoint: str
@@ -109,7 +110,7 @@ class BlastRadius:
 
     endpoints: tuple[str, ...] = ()
     operations: tuple[str, ...] = ()
-    tables: tuple[str, ...] = ()
+    tables: tuple[ServiceName, ...] = ()
     partitions: int = 0
     share_of_region: float = 0.0
     share_of_operations: float = 0.0
@@ -123,7 +124,7 @@ class RecoveryEvidence:
     / n)``; Hanley & Lippman-Hand, JAMA 1983), or 1.0 if there were no attempts.
     """
 
-    last_failure_at: float
+    last_failure_at: Timestamp
     quiet_seconds: float
     successes: int
     hosts: tuple[str, ...] = ()
@@ -138,13 +139,13 @@ class TimelineEntry:
     covered, if it left out others that fired.
     """
 
-    at: float
+    at: Timestamp
     event: EventName
     severity: Severity
     reason: str
     by: str | None = None
     note: str | None = None
-    services: tuple[str, ...] = ()
+    services: tuple[ServiceName, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -167,15 +168,15 @@ class AffectedService:
     of the current episode, planned work included; it is None for a location's ticket, and in older records.
     """
 
-    service: str
+    service: ServiceName
     state: Literal["pending", "failing", "recovered"]
-    scope: dict[str, str]
+    scope: Scope
     checks: tuple[str, ...] = ()
     summary: str = ""
     was_due: bool = True
     note: str = ""
-    since: float | None = None
-    until: float | None = None
+    since: Timestamp | None = None
+    until: Timestamp | None = None
     budget_burned: float | None = None
     reason: str = ""
     status: int | None = None
@@ -185,12 +186,12 @@ class AffectedService:
     healthy_addresses: tuple[str, ...] = ()
     healthy_locations: tuple[str, ...] = ()
     earlier: tuple[Span, ...] = ()
-    down_since: float | None = None
+    down_since: Timestamp | None = None
     returns: Returns | None = None
     end_reason: str = ""
     failures: int = 0
     attempts: int = 0
-    recovered_at: float | None = None
+    recovered_at: Timestamp | None = None
     downtime_seconds: float | None = None
     acknowledged_by: str | None = None
 
@@ -207,12 +208,12 @@ class Episode:
     ``affected`` holds the services' parts at its end, and ``budget_burned`` what it cost.
     """
 
-    opened_at: float
-    first_failure_at: float
-    paged_at: float | None
-    closed_at: float
+    opened_at: Timestamp
+    first_failure_at: Timestamp
+    paged_at: Timestamp | None
+    closed_at: Timestamp
     closed_reason: str
-    ended_at: float | None = None
+    ended_at: Timestamp | None = None
     affected: tuple[AffectedService, ...] = ()
     budget_burned: float | None = None
 
@@ -226,9 +227,9 @@ class JobRuns:
     """
 
     schedule: str
-    since: float
-    last_ping_at: float | None = None
-    last_success_at: float | None = None
+    since: Timestamp
+    last_ping_at: Timestamp | None = None
+    last_success_at: Timestamp | None = None
     exit_status: int | None = None
     note: str | None = None
     returns: Returns | None = None
@@ -263,17 +264,17 @@ class IncidentRecord:
     id: str
     state: Literal["open", "closed"] = "open"
     severity: Severity
-    scope: dict[str, str]
+    scope: Scope
     category: Category = "availability"
     finding: Finding = "unknown"
     fates: dict[str, int] = field(default_factory=dict)
     connection: str | None = None
     operations: tuple[str, ...]
     side: Side
-    opened_at: float
-    first_failure_at: float
-    paged_at: float | None = None
-    closed_at: float | None = None
+    opened_at: Timestamp
+    first_failure_at: Timestamp
+    paged_at: Timestamp | None = None
+    closed_at: Timestamp | None = None
     closed_reason: str | None = None
     reason: str
     summary: str
@@ -283,7 +284,7 @@ class IncidentRecord:
     reasons: dict[str, int] = field(default_factory=dict)
     examples: tuple[FailureExample, ...] = ()
     blast_radius: BlastRadius = BlastRadius()
-    acknowledged_at: float | None = None
+    acknowledged_at: Timestamp | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
     children: tuple[str, ...] = ()
@@ -291,13 +292,13 @@ class IncidentRecord:
     recovery: RecoveryEvidence | None = None
     earlier: tuple[Episode, ...] = ()
     timeline: tuple[TimelineEntry, ...] = ()
-    services: tuple[str, ...] = ()
+    services: tuple[ServiceName, ...] = ()
     checks: tuple[str, ...] = ()
     affected: tuple[AffectedService, ...] = ()
-    cause: str | None = None
+    cause: ServiceName | None = None
     slow_ms: float | None = None
     job: JobRuns | None = None
-    related: tuple[str, ...] = ()
+    related: tuple[ServiceName, ...] = ()
 
     @property
     def main_reason(self) -> str:

@@ -7,6 +7,7 @@ collector's ordered log of what it received, which the alarm engine reads.
 from dataclasses import dataclass, field
 
 from fivenines_core.wire.canary_report import CanaryReport
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
@@ -98,7 +99,7 @@ class TargetState:
     zone: str
     role: str
     up: bool
-    at: float
+    at: Timestamp
     detail: str = ""
     gauges: dict[str, float] = field(default_factory=dict)
 

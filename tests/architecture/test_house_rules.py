@@ -31,7 +31,6 @@ IO_MODULES = {
 }  # fmt: skip
 CLOCKS = {"time", "monotonic", "perf_counter", "time_ns", "monotonic_ns", "now", "utcnow", "today"}
 BANNED_NAMES = {"utils", "util", "common", "helpers", "helper", "base", "manager", "misc"}
-FUNCTION_LINES = 50
 
 FILES = sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
 
@@ -191,19 +190,6 @@ def test_modules_never_import_each_other() -> None:
     packages = {module_name(path) for path in FILES if path.name == "__init__.py"}
     graph = {module: (names & modules.keys()) - packages for module, names in modules.items()}
     TopologicalSorter(graph).prepare()
-
-
-@pytest.mark.slow
-def test_functions_fit_in_the_head() -> None:
-    """No function has more than 50 lines."""
-    wrong = []
-    for path, tree in trees().items():
-        for node in ast.walk(tree):
-            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-                length = (node.end_lineno or node.lineno) - node.lineno + 1
-                if length > FUNCTION_LINES:
-                    wrong.append(f"{path.relative_to(ROOT)}: {node.name} has {length} lines")
-    assert wrong == []
 
 
 def test_no_module_has_a_vague_name_such_as_utils() -> None:

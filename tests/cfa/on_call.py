@@ -6,13 +6,16 @@ from collections.abc import Iterable
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification
+from cfa.state.older_notifications import complete_older
 
 
 def older_message(incident: Incident, destination: str) -> Notification:
     """Return an incident's page or ticket as release 7a433890 or an earlier one stored it."""
     kind, at = ("trigger", incident.paged_at) if incident.paged_at else ("ticket", incident.opened_at)
-    return Notification(
-        incident=incident, notify=kind, n=1, destination=destination, at=at, reason=incident.reason, labels={}
+    return complete_older(
+        Notification(
+            incident=incident, notify=kind, n=1, destination=destination, at=at, reason=incident.reason, labels={}
+        )
     )
 
 

@@ -29,7 +29,7 @@ class CheckEvaluator(Evaluator):
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events."""
         self._advance_clock(entry.received_at)
-        return self.triage.process_events(self._evaluate_checks(entry), self.at)
+        return self.triage.process_events(self.checks.step(entry, self.feed_at)) + self.triage.review_all(self.at)
 
 
 class Engine:

@@ -22,13 +22,15 @@ def rfc3339(at: float) -> str:
 def annotations(notification: Notification, context: MessageContext) -> dict[str, str]:
     """Return the alert's annotations. ``runbook_url`` is the name that Prometheus rules conventionally use."""
     message = compose(notification, context)
-    return {
+    fields = {
         "summary": one_line(notification.incident.summary),
         "title": message.title,
         "description": message.text,
         "reason": notification.reason,
-        **({"runbook_url": message.runbook.url} if message.runbook else {}),
     }
+    if message.runbook:
+        fields["runbook_url"] = message.runbook.url
+    return fields
 
 
 def fingerprint(labels: dict[str, str]) -> str:

@@ -28,9 +28,11 @@ class AlertmanagerDestination:
 
     async def send(self, notification: Notification, now: float) -> None:
         """End or extend the alert for each of its events. Raises ``DeliveryFailed``."""
-        over_at = min(now, notification.incident.closed_at or now)
-        ends = (over_at if each.action == "resolve" else now + ENDS_AHEAD_SECONDS for each in notification.pager_events)
-        for ends_at in dict.fromkeys(ends):  # a ticket's alert has other labels, and expires once it is not sent again
+        ended_at = min(now, notification.incident.closed_at or now)
+        # Alertmanager knows an alert by its labels, and not by a key. A ticket's alert has other labels, and expires
+        # once it is no longer sent. So events that differ only in their key need one request.
+        ends = [ended_at if event.action == "resolve" else now + ENDS_AHEAD_SECONDS for event in notification.events]
+        for ends_at in dict.fromkeys(ends):
             await self._poster.post([build_alert(notification, self._context, ends_at)])
 
     async def close(self) -> None:

@@ -27,10 +27,12 @@ def failure_from_log(service: str, warnings: Sequence[str], details: Sequence[st
     if status := logged_status(warnings):
         delay = _RETRY_AFTER.search(response)
         return refusal(status, describe(response, url), float(delay[1]) if delay else 0.0, service=service)
-    network_errors = (_NETWORK_ERROR.search(line) for line in details if line.startswith("Socket Exception"))
-    if error := next(filter(None, network_errors), None):
-        return DeliveryFailed(f"{service}: {describe(error[0].strip(), url)}")
-    return DeliveryFailed(f"{service}: {describe(' '.join([*warnings[:1], response]), url) or 'not delivered'}")
+    for line in details:
+        if line.startswith("Socket Exception") and (error := _NETWORK_ERROR.search(line)):
+            return DeliveryFailed(f"{service}: {describe(error[0].strip(), url)}")
+    first_warning = warnings[0] if warnings else ""
+    cause = describe(f"{first_warning} {response}".strip(), url)
+    return DeliveryFailed(f"{service}: {cause or 'not delivered'}")
 
 
 def combined(failures: Mapping[int, DeliveryFailed], left: Mapping[str, tuple[str, ...]], count: int) -> DeliveryFailed:
@@ -47,6 +49,7 @@ def combined(failures: Mapping[int, DeliveryFailed], left: Mapping[str, tuple[st
         permanent=any(each.permanent for each in failures.values()),
     )
     failure.accepted = frozenset(key for key, names in left.items() if not names)
+    # A notification that has reached no receiver is simply sent to all again.
     failure.left = {key: names for key, names in left.items() if 0 < len(names) < count}
     return failure
 

@@ -16,6 +16,7 @@ from cfa.delivery.destinations.http import RESPONSE_SECONDS, SecretSource, read_
 from cfa.delivery.destinations.layout import Entry, Tone
 from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.incidents.notification import PAGE_SUFFIX
 from cfa.messages.message import MAX_FIRST_LINE_CHARS
 from fivenines_core.io.requests_trust import system_trust
 
@@ -39,16 +40,25 @@ class Plugin:
     """An Apprise plugin for one delivery attempt. ``url`` is the secret that it was made from."""
 
     def __init__(self, library: Any, plugin: Any, url: str, dedup_prefix: str) -> None:
-        self._library, self._plugin, self._url, self._dedup_prefix = library, plugin, url, dedup_prefix
+        self._library = library
+        self._plugin = plugin
+        self._url = url
+        self._dedup_prefix = dedup_prefix
         schemes = plugin.secure_protocol or plugin.protocol
         self._scheme = schemes if isinstance(schemes, str) else schemes[0]
+        # Sending changes these two attributes, so what the user's URL has set is noted first.
         self._has_own_click = bool(getattr(plugin, "click", None))
         self._priority = getattr(plugin, "priority", 0)
         self.name = receiver_name(plugin.url())
-        if plugin.request_rate_per_sec == library.NotifyBase.request_rate_per_sec:  # 5.5 s, and no service's limit
+
+        # Despite its name, this is the pause between two requests. Apprise's default of 5.5 s is no service's limit.
+        if plugin.request_rate_per_sec == library.NotifyBase.request_rate_per_sec:
             plugin.request_rate_per_sec = 0.0
-        self.interval_seconds = max(plugin.request_rate_per_sec, 0.0 if _is_pager(plugin) else MIN_INTERVAL_SECONDS)
-        if "rto=" not in url:  # Apprise waits only 4 s, and a retry after that may repeat the message
+        self.interval_seconds = plugin.request_rate_per_sec
+        if not _is_pager(plugin):
+            self.interval_seconds = max(self.interval_seconds, MIN_INTERVAL_SECONDS)
+        # Unless the URL sets a timeout, Apprise waits only 4 s. A retry after that may repeat the message.
+        if "rto=" not in url:
             plugin.socket_read_timeout = RESPONSE_SECONDS
 
     def steps(self, entries: Sequence[Entry]) -> list[Step]:
@@ -60,6 +70,7 @@ class Plugin:
             return [Step(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries]
         dialect = self._dialect()
         posts = build_posts(entries, dialect)
+        # The URL asks for a long message to be cut off, so its first post stands for all of it.
         if len(entries) == 1 and self._plugin.overflow_mode == "truncate":
             return [Step(partial(self._send_post, posts[0], dialect), posts[-1].completes)]
         return [Step(partial(self._send_post, post, dialect), post.completes) for post in posts]
@@ -77,17 +88,22 @@ class Plugin:
         Left alone, a plugin takes the title as the key, so that no alert closes, or one key for all incidents, so that
         one recovery closes them all. The tone "success" closes an alert. Any other opens one, and sets its severity.
         """
-        incident, dialect = entry.notification.incident, self._dialect()
+        incident = entry.notification.incident
+        dialect = self._dialect()
         posts = build_posts([entry], dialect)
         self._plugin.action = "map"
-        for action, suffix in entry.notification.pager_events:
+        for action, suffix in entry.notification.events:
             setattr(self._plugin, key_attribute, self._dedup_prefix + incident.id + suffix)
             if action == "resolve":
                 self._send_post(replace(posts[0], tone="success"), dialect, harmless_status=HTTPStatus.NOT_FOUND)
-            elif action == "trigger" or incident.acknowledged_at is None:
-                tone: Tone = "info" if suffix or entry.notification.is_end else "failure"
-                for post in posts:
-                    self._send_post(replace(post, tone=tone), dialect)
+                continue
+            # These plugins have no way to add a note. An update is another trigger, which would undo an acknowledgement.
+            if action == "update" and incident.acknowledged_at is not None:
+                continue
+            is_urgent = suffix == PAGE_SUFFIX and not entry.notification.is_end
+            tone: Tone = "failure" if is_urgent else "info"
+            for post in posts:
+                self._send_post(replace(post, tone=tone), dialect)
 
     def _send_post(self, post: Post, dialect: Dialect, *, harmless_status: int | None = None) -> None:
         if self._scheme == "ntfys" and not self._has_own_click:
@@ -109,7 +125,10 @@ class Plugin:
         notify_type = getattr(self._library.NotifyType, entry.tone.upper())
         for request in alert_requests(entry, self._dedup_prefix):
             if request.action == "create":
-                plugin.action, plugin.alias, plugin.batch_size = "new", request.alias, MAX_RESPONDERS
+                plugin.action = "new"
+                plugin.alias = request.alias
+                plugin.batch_size = MAX_RESPONDERS
+                # A higher number is a lower priority.
                 plugin.priority = self._priority if request.is_urgent else max(self._priority, TICKET_PRIORITY)
                 self._call(partial(plugin.send, request.text, request.message, notify_type))
             else:
@@ -119,19 +138,23 @@ class Plugin:
     def _change_alert(self, url: str, note: str) -> bool:
         import requests  # noqa: PLC0415 -- comes with Apprise, an extra
 
-        body = {"source": self._plugin.app_desc} | ({"note": note} if note else {})
+        body = {"source": self._plugin.app_desc}
+        if note:
+            body["note"] = note
         is_accepted, _ = self._plugin._fetch(requests.post, url, body, {"identifierType": "alias"})
         return bool(is_accepted)
 
     def _call(self, send: Callable[[], object], *, harmless_status: int | None = None) -> None:
         """Make a call to the plugin, and raise ``DeliveryFailed`` with the cause from its log if the result is false."""
-        self._plugin.logger = log = _PluginLog()
+        log = _PluginLog()
+        self._plugin.logger = log
         try:
             with system_trust():
                 is_accepted = send()
         except Exception as error:  # noqa: BLE001 -- it must not fail the other receivers, and its text may hold the URL
             raise DeliveryFailed(f"{self._plugin.service_name}: {type(error).__name__}") from None
-        if not is_accepted and not (harmless_status and logged_status(log.warnings) == harmless_status):
+        is_harmless = harmless_status is not None and logged_status(log.warnings) == harmless_status
+        if not is_accepted and not is_harmless:
             raise failure_from_log(str(self._plugin.service_name), log.warnings, log.details, self._url)
 
 
@@ -141,7 +164,12 @@ def read_receivers(library: Any, source: SecretSource, dedup_prefix: str) -> lis
     client = library.Apprise(asset=library.AppriseAsset(app_id="fivenines", app_desc="fivenines", image_url_mask=""))
     if not client.add(url):
         raise DeliveryFailed(f"{source} does not hold a valid Apprise URL", permanent=True)
-    receivers = (each for plugin in client for each in ([plugin] if _is_pager(plugin) else for_each_target(plugin)))
+    receivers = []
+    for plugin in client:
+        if _is_pager(plugin):
+            receivers.append(plugin)
+        else:
+            receivers += for_each_target(plugin)
     return [Plugin(library, each, url, dedup_prefix) for each in receivers]
 
 
@@ -159,4 +187,7 @@ class _PluginLog(logging.Logger):
         self.details: list[str] = []
 
     def handle(self, record: logging.LogRecord) -> None:
-        (self.warnings if record.levelno >= logging.WARNING else self.details).append(record.getMessage())
+        if record.levelno >= logging.WARNING:
+            self.warnings.append(record.getMessage())
+        else:
+            self.details.append(record.getMessage())

@@ -17,17 +17,24 @@ def for_each_target(plugin: Any) -> list[Any]:
     copies = []
     for name, targets in lists.items():
         for target in targets:
-            copies.append(single := copy.copy(plugin))
-            vars(single).update({each: [] for each in lists} | {name: [target]})
-    requests = len(plugin) // (getattr(plugin, "retry", 0) + 1)
-    return copies if len(copies) == requests > 1 else [plugin]
+            single = copy.copy(plugin)
+            for each in lists:
+                setattr(single, each, [])
+            setattr(single, name, [target])
+            copies.append(single)
+    # A plugin's length is its number of requests, retries included. One that batches its targets makes fewer.
+    request_count = len(plugin) // (getattr(plugin, "retry", 0) + 1)
+    if request_count > 1 and len(copies) == request_count:
+        return copies
+    return [plugin]
 
 
 @lru_cache(maxsize=1024)
 def receiver_name(url: str) -> str:
     """Return a URL's scheme and a digest of the rest. The digest is slow to compute, because a topic is a password."""
     parts = sorted(re.split(r"[/?&,]|%2C", url))  # plugins write sets in any order
-    return f"{_scheme(url)}:{hashlib.pbkdf2_hmac('sha256', ' '.join(parts).encode(), b'fivenines', 50_000, 6).hex()}"
+    digest = hashlib.pbkdf2_hmac("sha256", " ".join(parts).encode(), salt=b"fivenines", iterations=50_000, dklen=6)
+    return f"{_scheme(url)}:{digest.hex()}"
 
 
 def is_owed(receiver: str, only: Sequence[str], receivers: Sequence[str]) -> bool:

@@ -21,7 +21,7 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
 
-REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=1.9'"
+REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=2.1'"
 
 T = TypeVar("T")
 
@@ -72,22 +72,29 @@ class AppriseDestination:
             for name in names
         ]
         results = await asyncio.gather(*map(self._send_to, plugins, owed))
-        if failures := {number: failure for number, failure in enumerate(results, 1) if failure}:
-            left = {
-                each.key: tuple(name for name, keys in zip(names, owed, strict=True) if each.key in keys)
-                for each in notifications
-            }
-            raise combined(failures, left, len(names))
+        failures = {number: failure for number, failure in enumerate(results, 1) if failure}
+        if not failures:
+            return
+        # Each receiver has removed what it accepted from its part of ``owed``.
+        receivers_left = {
+            notification.key: tuple(name for name, keys in zip(names, owed, strict=True) if notification.key in keys)
+            for notification in notifications
+        }
+        raise combined(failures, receivers_left, len(names))
 
     async def _send_to(self, plugin: Plugin, owed: dict[str, Entry]) -> DeliveryFailed | None:
         """Send one receiver its notifications, remove from ``owed`` those that it accepts, and return any failure."""
+        if not owed:
+            return None
         clock = asyncio.get_running_loop().time
-        paused_until, refusal = self._pauses.get(plugin.name, (0.0, ""))
-        if owed and (wait := paused_until - clock()) > 0:
-            return DeliveryFailed(refusal, wait_seconds=wait)
-        queue = plugin.name, any(entry.notification.notify == "trigger" for entry in owed.values())
+        if plugin.name in self._pauses:
+            paused_until, refusal = self._pauses[plugin.name]
+            if clock() < paused_until:
+                return DeliveryFailed(refusal, wait_seconds=paused_until - clock())
+        has_page = any(entry.notification.notify == "trigger" for entry in owed.values())
+        queue = (plugin.name, has_page)
         try:
-            for step in await _in_thread(partial(plugin.steps, list(owed.values()))) if owed else ():
+            for step in await _in_thread(partial(plugin.steps, list(owed.values()))):
                 turn = max(clock(), self._next_turns.get(queue, 0.0))
                 self._next_turns[queue] = turn + plugin.interval_seconds
                 await asyncio.sleep(turn - clock())
@@ -95,7 +102,7 @@ class AppriseDestination:
                 for key in step.completes:
                     del owed[key]
         except DeliveryFailed as failure:
-            self._pauses[plugin.name] = clock() + failure.wait_seconds, str(failure)
+            self._pauses[plugin.name] = (clock() + failure.wait_seconds, str(failure))
             return failure
         return None
 

@@ -94,9 +94,11 @@ def build_posts(entries: Sequence[Entry], dialect: Dialect) -> list[Post]:
     """Lay out one message in full, or a digest with the first line, the lead and the link of each."""
     if len(entries) == 1:
         return _posts(entries, _message_lines(entries[0], dialect), dialect)
+    # A digest is split between its entries, so that a post that fails repeats no others.
     groups: list[list[Entry]] = [[]]
     for entry in entries:
-        if groups[-1] and not dialect.fits(dialect.newline.join(_digest_lines([*groups[-1], entry], dialect))):
+        text_with_entry = dialect.newline.join(_digest_lines([*groups[-1], entry], dialect))
+        if groups[-1] and not dialect.fits(text_with_entry):
             groups.append([])
         groups[-1].append(entry)
     return [post for group in groups for post in _posts(group, _digest_lines(group, dialect), dialect)]
@@ -121,7 +123,8 @@ def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
 
 def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
     for number, entry in enumerate(entries):
-        if number and dialect.newline == "\n":
+        # An empty line sets the entries apart, unless the service has one after every line.
+        if number > 0 and dialect.newline == "\n":
             yield ""
         yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
         yield from _cut(entry.message.brief, dialect.escape, dialect)
@@ -131,20 +134,29 @@ def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
 def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[str]:
     """Render a line in as many pieces as the limit needs. Cutting before rendering keeps every escape whole."""
     while not dialect.fits(render(line)):
-        sizes = range(1, len(line))
-        size = max(1, bisect_right(sizes, dialect.max_length, key=lambda end: dialect.length(render(line[:end]))))
-        size = line.rfind(" ", size // 2, size) + 1 or size
+        size = _longest_fitting_start(line, render, dialect)
+        # Cut after a space, if there is one in the second half.
+        last_space = line.rfind(" ", size // 2, size)
+        if last_space >= 0:
+            size = last_space + 1
         yield render(line[:size])
         line = line[size:]
     if line:
         yield render(line)
 
 
+def _longest_fitting_start(line: str, render: Callable[[str], str], dialect: Dialect) -> int:
+    """Return how many of a line's first characters fit the limit once they are rendered, but at least one."""
+    sizes = range(1, len(line))
+    return max(1, bisect_right(sizes, dialect.max_length, key=lambda size: dialect.length(render(line[:size]))))
+
+
 def _posts(entries: Sequence[Entry], lines: Iterator[str], dialect: Dialect) -> list[Post]:
     """Pack the lines about some notifications into as few posts as possible."""
     bodies = [next(lines)]
     for line in lines:
-        if dialect.fits(joined := f"{bodies[-1]}{dialect.newline}{line}"):
+        joined = f"{bodies[-1]}{dialect.newline}{line}"
+        if dialect.fits(joined):
             bodies[-1] = joined
         else:
             bodies.append(line)

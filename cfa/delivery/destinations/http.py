@@ -20,8 +20,9 @@ from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
 from fivenines_core.model.masking import without_secrets
 
-CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
-"""Timeouts. The response gets longer, because a slow receiver may already have the message and a retry repeats it."""
+CONNECT_SECONDS = 5.0
+RESPONSE_SECONDS = 30.0
+"""The response gets longer, because a slow receiver may already have the message and a retry repeats it."""
 MAX_RESPONSE_BYTES = 2000
 
 
@@ -54,15 +55,19 @@ class JsonPoster:
 
         If the URL is secret, ``url`` is its source, and no error message repeats it.
         """
-        self._url, self._path = url, path
+        self._url = url
+        self._path = path
         self._access = access
         timeout = aiohttp.ClientTimeout(total=RESPONSE_SECONDS, connect=CONNECT_SECONDS)
         files = (access.ca_file, access.certificate_file, access.key_file)
         connector = tcp_connector(client_tls(*files) if any(files) else None)
+        headers = {"User-Agent": "fivenines"}
+        if access.tenant:
+            headers["X-Scope-OrgID"] = access.tenant
         self._session = http_session(
             timeout=timeout,
             connector=connector,
-            headers={"User-Agent": "fivenines"} | ({"X-Scope-OrgID": access.tenant} if access.tenant else {}),
+            headers=headers,
             cookie_jar=aiohttp.DummyCookieJar(),
         )
 
@@ -82,7 +87,8 @@ class JsonPoster:
                 text = await _read_start(response)
                 if not 200 <= response.status < 300:
                     wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
-                    raise refusal(response.status, describe(text, "" if isinstance(self._url, str) else url), wait)
+                    secret_url = "" if isinstance(self._url, str) else url
+                    raise refusal(response.status, describe(text, secret_url), wait)
                 return text
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error
@@ -103,9 +109,12 @@ class JsonPoster:
     def _resolve_url(self) -> str:
         try:
             url = self._url if isinstance(self._url, str) else checked_url(read_secret(self._url))
-            return f"{url.rstrip('/').removesuffix(self._path)}{self._path}" if self._path else url
         except ValueError:
             raise DeliveryFailed(f"{self._url} does not hold an http:// or https:// address") from None
+        if not self._path:
+            return url
+        # People write the address with or without the path.
+        return url.rstrip("/").removesuffix(self._path) + self._path
 
     def _describe_error(self, error: Exception) -> str:
         """Return the error's text, or only its type if the text could reveal a secret URL."""

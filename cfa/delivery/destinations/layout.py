@@ -57,7 +57,9 @@ def _by_incident(notifications: Sequence[Notification]) -> list[list[Notificatio
 
 def _most_urgent_current(group: Sequence[Notification]) -> Notification:
     """Return the most urgent of an incident's notifications since it last ended or reopened."""
-    return min(takewhile(lambda earlier: earlier.is_end == group[-1].is_end, reversed(group)), key=_urgency)
+    has_ended = group[-1].is_end
+    current = takewhile(lambda notification: notification.is_end == has_ended, reversed(group))
+    return min(current, key=_urgency)
 
 
 def _urgency(notification: Notification) -> tuple[int, float]:

@@ -60,7 +60,8 @@ def log_entry(notification: Notification, context: MessageContext) -> str:
 
     The subject is the title for services. Otherwise it is the scope, and the title follows on the next line.
     """
-    incident, message = notification.incident, compose(notification, context)
+    incident = notification.incident
+    message = compose(notification, context)
     if incident.is_about_services or incident.finding == "slow":
         return f"{heading(notification)} {message.title}{_stamp(notification)}\n{message.body}"
     labels = {key: "location" if key == "observer_zone" else key.replace("_", " ") for key in incident.scope}
@@ -74,9 +75,10 @@ def _stamp(notification: Notification) -> str:
 
 
 def _append_once(path: Path, stamp: str, text: str) -> bool:
+    """Append a text, and return True, unless a line near the end of the file ends with its ``stamp`` already."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with open(path, "a+b", buffering=0, opener=partial(os.open, mode=0o600)) as file:
-        end = file.seek(0, 2)
+        end = file.seek(0, os.SEEK_END)
         file.seek(max(0, end - TAIL_BYTES))
         if f"{stamp}\n".encode() in file.read():
             return False
@@ -86,7 +88,8 @@ def _append_once(path: Path, stamp: str, text: str) -> bool:
         data = (text + "\n\n").encode()
         try:
             while data:
-                data = data[file.write(data) :]
+                written = file.write(data)
+                data = data[written:]
         except OSError:
             file.truncate(end)  # half a page would pass for a whole one at the next attempt
             raise

@@ -40,9 +40,11 @@ from fivenines_core.model.plain_text import one_line
 logger = logging.getLogger("cfa.delivery.destinations.mail")
 
 PORTS = {"starttls": 587, "tls": 465, "plain": 25}
-CONNECT_SECONDS, RESPONSE_SECONDS = 30.0, 600.0
-"""Timeouts. A server may take minutes per command, and ten for a message that it already has (RFC 5321 §4.5.3.2)."""
+CONNECT_SECONDS = 30.0
+RESPONSE_SECONDS = 600.0
+"""A server may take minutes per command, and ten for a message that it already has (RFC 5321 §4.5.3.2)."""
 QUIT_SECONDS = 5.0
+DEFAULT_REGION = "local"
 
 
 class SmtpDestination:
@@ -57,48 +59,65 @@ class SmtpDestination:
 
     async def send(self, notification: Notification, now: float) -> str | None:
         """Send one mail. Raises ``DeliveryFailed``."""
-        config = self._config
-        message = build_mail(notification, self._context, config.sender, config.recipients, now)
-        return await self._post(message, notification.only)
+        return await self._post(self._build([notification], now), notification.only)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
         """Send each recipient one mail with the notifications that it has yet to get. Raises ``DeliveryFailed``."""
-        config, remark, failure = self._config, None, None
-        audiences: dict[tuple[str, ...], list[str]] = {}
-        for name in config.recipients:
-            if keys := tuple(each.key for each in notifications if name in each.only or not each.only):
-                audiences.setdefault(keys, []).append(name)
-        left: dict[str, tuple[str, ...]] = {each.key: () for each in notifications}
-        for keys, names in audiences.items():
-            owed = [each for each in notifications if each.key in keys]
-            only = () if len(names) == len(config.recipients) else tuple(names)
-            rest = self._context, config.sender, config.recipients, now
-            message = build_digest(owed, *rest) if len(owed) > 1 else build_mail(owed[0], *rest)
+        everybody = self._config.recipients
+        remark = None
+        failure = None
+        recipients_left: dict[str, list[str]] = {notification.key: [] for notification in notifications}
+        for keys, recipients in self._audiences(notifications).items():
+            message = self._build([notification for notification in notifications if notification.key in keys], now)
+            only = () if len(recipients) == len(everybody) else tuple(recipients)
             try:
                 remark = await self._post(message, only) or remark
             except DeliveryFailed as error:
                 failure = error
-                left |= {key: (*left[key], *(error.only or names)) for key in keys}
+                for key in keys:
+                    recipients_left[key] += error.only or recipients
         if failure is None:
             return remark
-        failure.accepted = frozenset(key for key, names in left.items() if not names)
-        failure.left = {key: names if len(names) < len(config.recipients) else () for key, names in left.items()}
+        failure.accepted = frozenset(key for key, names in recipients_left.items() if not names)
+        # A notification that has reached nobody is simply sent to all again.
+        failure.left = {
+            key: tuple(names) if len(names) < len(everybody) else () for key, names in recipients_left.items()
+        }
         raise failure
+
+    def _audiences(self, notifications: Sequence[Notification]) -> dict[tuple[str, ...], list[str]]:
+        """Group the recipients by the keys of the notifications that they have yet to get."""
+        audiences: dict[tuple[str, ...], list[str]] = {}
+        for recipient in self._config.recipients:
+            keys = tuple(each.key for each in notifications if not each.only or recipient in each.only)
+            if keys:
+                audiences.setdefault(keys, []).append(recipient)
+        return audiences
+
+    def _build(self, notifications: Sequence[Notification], now: float) -> EmailMessage:
+        config = self._config
+        if len(notifications) > 1:
+            return build_digest(notifications, self._context, config.sender, config.recipients, now)
+        return build_mail(notifications[0], self._context, config.sender, config.recipients, now)
 
     async def _post(self, message: EmailMessage, only: tuple[str, ...]) -> str | None:
         """Send to the recipients in ``only``, or to all if it is empty. Only deferred (4xx) recipients are retried."""
-        recipients = [name for name in self._config.recipients if name in only or not only]
+        recipients = [name for name in self._config.recipients if not only or name in only]
         if not recipients:  # the remaining recipients are no longer configured
             return None
         refused = await send_mail(self._config, message, recipients)
+        if not refused:
+            return None
         text = "; ".join(f"refused for {name}: {code} {reply}" for name, (code, reply) in refused.items())
         deferred = tuple(name for name, (code, _) in refused.items() if code < 500)
-        if deferred or (len(refused) == len(recipients) and not only):
-            partly_delivered = only or len(refused) < len(recipients)
-            raise DeliveryFailed(text, permanent=not deferred, only=deferred if partly_delivered else ())
-        if refused:
-            logger.error("%s: %s; the others have it", self.name, text)
-        return text or None
+        has_reached_somebody = bool(only) or len(refused) < len(recipients)
+        if not has_reached_somebody:
+            raise DeliveryFailed(text, permanent=not deferred)
+        if deferred:
+            raise DeliveryFailed(text, only=deferred)
+        # One mistyped address must not make the others get the mail again and again.
+        logger.error("%s: %s; the others have it", self.name, text)
+        return text
 
     async def close(self) -> None:
         """Do nothing: no connection is kept between mails."""
@@ -140,9 +159,6 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
     return {name: (response.code, response.message) for name, response in refused.items()}
 
 
-DEFAULT_REGION = "local"
-
-
 @cache
 def ehlo_name() -> str:
     """Return this host's name for EHLO: its fully qualified name, or else an address literal (RFC 5321 §4.1.1.1)."""
@@ -176,19 +192,22 @@ def build_mail(
 
     The subject suits a phone's lock screen: severity and what fails. The body begins with what is new.
     """
-    incident, labels = notification.incident, notification.labels
+    incident = notification.incident
+    labels = notification.labels
     message = new_message(sender, recipients, now)
     audience = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
     message["Message-ID"] = message_id(sender, f"{notification.key}@{audience}")
     root_ids = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
-    parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if message["Message-ID"] in root_ids else root_ids
+    starts_thread = message["Message-ID"] in root_ids
+    # The first page refers only to the ticket that may have come before it. Every later mail refers to both.
+    parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if starts_thread else root_ids
     if parent_ids:
         message["In-Reply-To"] = _IdHeader("In-Reply-To", parent_ids[-1])
         message["References"] = _IdHeader("References", " ".join(parent_ids))
     content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
     subject = _subject(replace(content, heading=urgency, title=notification.title or content.title), labels["region"])
-    message["Subject"] = one_line(subject if message["Message-ID"] in root_ids else f"Re: {subject}")
+    message["Subject"] = one_line(subject if starts_thread else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":
@@ -209,7 +228,8 @@ def build_digest(
 
     It is not a reply to any earlier mail, because that would join the incidents' threads.
     """
-    entries, region = digest_entries(notifications, context), notifications[0].labels["region"]
+    entries = digest_entries(notifications, context)
+    region = notifications[0].labels["region"]
     message = new_message(sender, recipients, now)
     message["Subject"] = one_line(_subject(digest_headline(entries).message, region))
     keys = sorted(notification.key for notification in notifications)

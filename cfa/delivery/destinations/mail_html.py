@@ -35,7 +35,8 @@ def mail_html(entries: Sequence[Entry]) -> str:
 
 def message_html(entry: Entry) -> str:
     """Return the HTML of one message."""
-    message, colour = entry.message, _COLOURS[entry.tone]
+    message = entry.message
+    colour = _COLOURS[entry.tone]
     badge = f"background:{colour};color:#ffffff;font-size:14px;padding:3px 8px;border-radius:4px;vertical-align:2px"
     title = escape(shorten(message.title, MAX_TITLE_CHARS))
     headline = f'<span style="{badge}">{escape(message.heading)}</span> {title}'
@@ -50,7 +51,9 @@ def message_html(entry: Entry) -> str:
 
 
 def _buttons(message: Message, colour: str) -> str:
-    cells = [_button(message.link, colour), *([_button(message.runbook, "#57606a")] if message.runbook else [])]
+    cells = [_button(message.link, colour)]
+    if message.runbook:
+        cells.append(_button(message.runbook, "#57606a"))
     row = '<td width="10"></td>'.join(cells)
     return f'<{_TABLE} style="margin:0 0 18px"><tr>{row}</tr></table>'
 
@@ -76,7 +79,8 @@ def _services(message: Message) -> list[str]:
 
 
 def _fact(fact: Fact) -> str:
-    label, text = escape(fact.label), escape(fact.text)
+    label = escape(fact.label)
+    text = escape(fact.text)
     if not fact.is_quote:
         return f'<p style="margin:0 0 8px"><b>{label}:</b> {text}</p>'
     quote = f"margin:0 0 12px;padding:4px 12px;border-left:3px solid {_GREY};font:14px/1.45 Menlo,Consolas,monospace"

@@ -9,9 +9,11 @@ import html
 from typing import Literal, NamedTuple
 
 from cfa.delivery.destinations.layout import Entry
+from cfa.incidents.notification import PAGE_SUFFIX
 from fivenines_core.model.plain_text import shorten
 
-MAX_MESSAGE_CHARS, MAX_DESCRIPTION_CHARS = 130, 15_000
+MAX_MESSAGE_CHARS = 130
+MAX_DESCRIPTION_CHARS = 15_000
 TICKET_PRIORITY = 4
 
 
@@ -27,22 +29,31 @@ class AlertRequest(NamedTuple):
 
 def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
     """Return the requests for one notification."""
-    incident, message, requests = entry.notification.incident, entry.message, []
-    text, description = (_escape(each, MAX_DESCRIPTION_CHARS) for each in (message.text, message.body))
-    for action, suffix in entry.notification.pager_events:
-        alias = dedup_prefix + incident.id + suffix
+    notification = entry.notification
+    note = _escape(entry.message.text, MAX_DESCRIPTION_CHARS)
+    requests = []
+    for action, suffix in notification.events:
+        alias = dedup_prefix + notification.incident.id + suffix
         if action == "trigger":
-            title, is_urgent = _escape(message.first_line, MAX_MESSAGE_CHARS), not (suffix or entry.notification.is_end)
+            title = _escape(entry.message.first_line, MAX_MESSAGE_CHARS)
+            description = _escape(entry.message.body, MAX_DESCRIPTION_CHARS)
+            is_urgent = suffix == PAGE_SUFFIX and not notification.is_end
             requests.append(AlertRequest("create", alias, description, title, is_urgent))
+        elif action == "resolve":
+            requests.append(AlertRequest("close", alias, note))
         else:
-            requests.append(AlertRequest("close" if action == "resolve" else "notes", alias, text))
-        if action == "update" and incident.acknowledged_at is not None:
-            requests.append(AlertRequest("acknowledge", alias, ""))
+            requests.append(AlertRequest("notes", alias, note))
+            if notification.incident.acknowledged_at is not None:
+                requests.append(AlertRequest("acknowledge", alias, ""))
     return requests
 
 
 def _escape(text: str, max_chars: int) -> str:
     """Escape text for fields that Opsgenie reads as HTML, and shorten it without cutting an entity."""
-    while (excess := len(escaped := html.escape(text, quote=False)) - max_chars) > 0:
+    while True:
+        escaped = html.escape(text, quote=False)
+        excess = len(escaped) - max_chars
+        if excess <= 0:
+            return escaped
+        # One character grows to at most five, so removing this many never removes more than is needed.
         text = shorten(text, len(text) - max(1, excess // len("&amp;")))
-    return escaped

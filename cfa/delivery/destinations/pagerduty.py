@@ -16,6 +16,11 @@ from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.model.plain_text import shorten
 
+MAX_SUMMARY_CHARS = 1024
+MAX_KEY_CHARS = 255
+MAX_TEXT_CHARS = 20_000
+SEVERITIES = {"page": "critical", "ticket": "warning", "watch": "info"}
+
 
 class PagerDutyDestination:
     """A destination that keeps one PagerDuty alert for each page, and one for each ticket."""
@@ -48,44 +53,51 @@ class PagerDutyDestination:
         await self._poster.close()
 
 
-MAX_SUMMARY_CHARS, MAX_KEY_CHARS, MAX_TEXT_CHARS = 1024, 255, 20_000
-SEVERITIES = {"page": "critical", "ticket": "warning", "watch": "info"}
-
-
 def build_events(
     notification: Notification, context: MessageContext, routing_key: str, dedup_prefix: str = ""
 ) -> list[dict[str, Any]]:
     """Build the bodies for ``POST /v2/enqueue``."""
     message = compose(notification, context)
-    bodies = (_build_event(notification, event, message, dedup_prefix) for event in notification.pager_events)
+    bodies = (_build_event(notification, event, message, dedup_prefix) for event in notification.events)
     return [{"routing_key": routing_key, **body} for body in bodies]
 
 
 def _build_event(notification: Notification, event: PagerEvent, message: Message, dedup_prefix: str) -> dict[str, Any]:
     incident = notification.incident
-    update = "trigger" if incident.acknowledged_at is None else "acknowledge"
+    action: str = event.action
+    # PagerDuty has no update. A trigger for an open alert adds to it, and wakes nobody.
+    if action == "update":
+        action = "trigger" if incident.acknowledged_at is None else "acknowledge"
+    # A long key is cut before its suffix, so that a ticket's stays different from the page's.
+    key = (dedup_prefix + incident.id)[: MAX_KEY_CHARS - len(event.suffix)] + event.suffix
     body: dict[str, Any] = {
-        "event_action": update if event.action == "update" else event.action,
-        "dedup_key": (dedup_prefix + incident.id)[: MAX_KEY_CHARS - len(event.suffix)] + event.suffix,
+        "event_action": action,
+        "dedup_key": key,
         "client": "fivenines",
         "client_url": message.link.url,
     }
-    if body["event_action"] == "trigger":
-        body["payload"] = {
-            "summary": shorten(
-                f"{message.heading} {message.title}" if incident.is_test else message.title, MAX_SUMMARY_CHARS
-            ),
-            "source": ", ".join(f"{kind} {name}" for kind, name in incident.scope.items())
-            or notification.labels["region"],
-            "severity": SEVERITIES[incident.severity] if incident.state == "open" else "info",
-            "timestamp": rfc3339(incident.first_failure_at),
-            "component": ", ".join(incident.operations) or incident.category,
-            "group": notification.labels["region"],
-            "class": notification.labels["alertname"],
-            "custom_details": {**_details(message), **notification.labels},
-        }
+    if action == "trigger":
+        body["payload"] = _payload(notification, message)
         body["links"] = [{"href": link.url, "text": link.label} for link in message.links]
     return body
+
+
+def _payload(notification: Notification, message: Message) -> dict[str, Any]:
+    incident = notification.incident
+    region = notification.labels["region"]
+    # Only a test needs its heading, so that nobody takes it for an outage.
+    summary = f"{message.heading} {message.title}" if incident.is_test else message.title
+    scope = ", ".join(f"{kind} {name}" for kind, name in incident.scope.items())
+    return {
+        "summary": shorten(summary, MAX_SUMMARY_CHARS),
+        "source": scope or region,
+        "severity": SEVERITIES[incident.severity] if incident.state == "open" else "info",
+        "timestamp": rfc3339(incident.first_failure_at),
+        "component": ", ".join(incident.operations) or incident.category,
+        "group": region,
+        "class": notification.labels["alertname"],
+        "custom_details": {**_details(message), **notification.labels},
+    }
 
 
 def _details(message: Message) -> dict[str, Any]:

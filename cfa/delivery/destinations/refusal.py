@@ -14,13 +14,16 @@ RETRYABLE_STATUSES = frozenset({408, 425, 429})
 
 def refusal(status: int, response: str, wait_seconds: float, *, service: str = "") -> DeliveryFailed:
     """Return the failure for an HTTP status and the receiver's response."""
-    reason = f"{service}{': ' if service else ''}HTTP {status} {response}".strip()
+    reason = f"HTTP {status} {response}".strip()
+    if service:
+        reason = f"{service}: {reason}"
     is_permanent = 300 <= status < 500 and status not in RETRYABLE_STATUSES
     return DeliveryFailed(reason, wait_seconds=wait_seconds, permanent=is_permanent)
 
 
 def describe(response: str, secret_url: str = "") -> str:
     """Return the start of a response on one line. Error pages often repeat the URL, so its parts are removed."""
+    # The scheme and the names of parameters are no secrets. Everything else may be, in quoted form or not.
     values = re.sub(r"\w+://|(?<=[?&])[\w+:-]+=", " ", secret_url)
     parts = {form for part in re.split(r"[\s/:@?&,]+", values) for form in (part, unquote(part))}
     secrets = [part for part in parts if len(part) >= MIN_EMBEDDED_CHARS]

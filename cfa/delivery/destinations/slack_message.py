@@ -14,11 +14,19 @@ from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline
 from cfa.messages.message import Fact, Link
 from fivenines_core.model.plain_text import shorten
 
-MAX_SECTION_CHARS, MAX_FIELD_CHARS, MAX_URL_CHARS = 3000, 2000, 3000
+MAX_SECTION_CHARS = 3000
+MAX_FIELD_CHARS = 2000
+MAX_URL_CHARS = 3000
 ROWS_PER_SECTION = 5
 """A section holds ten fields, and a row takes two."""
-MAX_SERVICES, MAX_FACTS, MAX_DIGEST_ENTRIES = 100, 25, 20
-"""These keep a message within Slack's 50 blocks."""
+
+# These three keep a message within Slack's 50 blocks.
+MAX_SERVICES = 100
+MAX_FACTS = 25
+MAX_DIGEST_ENTRIES = 20
+
+_SAFE_LABEL = re.compile(r"[^\W_](?:[^\W_]|[ -]){0,99}(?<! )")
+"""Up to 100 letters, digits, hyphens and inner spaces."""
 
 Block = dict[str, Any]
 
@@ -26,16 +34,17 @@ Block = dict[str, Any]
 def build_message(entry: Entry) -> dict[str, Any]:
     """Build the message of one notification: header, lead, services, facts and links."""
     message = entry.message
-    omitted = len(message.services) - MAX_SERVICES
-    services = [*message.services[:MAX_SERVICES], *([("…", f"+{omitted}")] if omitted > 0 else [])]
+    blocks = [_header(entry)]
+    if message.lead:
+        blocks.append({"type": "section", "text": _plain(message.lead, MAX_SECTION_CHARS)})
+    services: list[tuple[str, str]] = list(message.services[:MAX_SERVICES])
+    if len(message.services) > MAX_SERVICES:
+        services.append(("…", f"+{len(message.services) - MAX_SERVICES}"))
+    blocks += _table(services)
+    blocks += _facts(message.facts[:MAX_FACTS])
     links = [link for link in (message.link, message.runbook) if link and len(link.url) <= MAX_URL_CHARS]
-    blocks = [
-        _header(entry),
-        *([{"type": "section", "text": _plain(message.lead, MAX_SECTION_CHARS)}] if message.lead else []),
-        *_table(services),
-        *_facts(message.facts[:MAX_FACTS]),
-        *([_links(links)] if links else []),
-    ]
+    if links:
+        blocks.append(_links(links))
     return _payload(message.first_line, blocks)
 
 
@@ -71,20 +80,24 @@ def _header(entry: Entry) -> Block:
 
 def _facts(facts: Sequence[Fact]) -> Iterator[Block]:
     for is_quote, group in groupby(facts, key=lambda fact: fact.is_quote and bool(fact.text)):
-        run = list(group)
-        yield from map(_quote, run) if is_quote else _table([(fact.label, fact.text) for fact in run])
+        if is_quote:
+            yield from (_quote(fact) for fact in group)
+        else:
+            yield from _table([(fact.label, fact.text) for fact in group])
 
 
 def _table(rows: Sequence[tuple[str, str]]) -> Iterator[Block]:
     """Yield sections of fields, which Slack shows in two columns: labels on the left, texts on the right."""
     for start in range(0, len(rows), ROWS_PER_SECTION):
-        pairs = ((_label(label), _plain(text, MAX_FIELD_CHARS)) for label, text in rows[start:][:ROWS_PER_SECTION])
-        yield {"type": "section", "fields": [field for pair in pairs for field in pair]}
+        fields = []
+        for label, text in rows[start : start + ROWS_PER_SECTION]:
+            fields += [_label(label), _plain(text, MAX_FIELD_CHARS)]
+        yield {"type": "section", "fields": fields}
 
 
 def _label(text: str) -> Block:
     """Return a label in bold, unless it has a character that could be markup."""
-    if re.fullmatch(r"[^\W_](?:[^\W_]|[ -]){0,99}(?<! )", text):
+    if _SAFE_LABEL.fullmatch(text):
         return {"type": "mrkdwn", "text": f"*{text}*", "verbatim": True}
     return _plain(text, MAX_FIELD_CHARS)
 
@@ -100,6 +113,7 @@ def _links(links: Sequence[Link]) -> Block:
     """Return a line of links. Beside a button, Slack would show a warning, because no server responds to the click."""
     line: list[Block] = []
     for link in links:
-        line += [{"type": "text", "text": "  ·  "}] if line else []
+        if line:
+            line.append({"type": "text", "text": "  ·  "})
         line.append({"type": "link", "url": link.url, "text": link.label, "style": {"bold": True}})
     return {"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": line}]}

@@ -50,7 +50,8 @@ class WebhookDestination:
     async def send(self, notification: Notification, now: float) -> None:
         """Post one notification. Raises ``DeliveryFailed``."""
         payload = webhook_body(notification, self._context, self._dedup_prefix)
-        body, headers = msgspec.json.encode(payload), {"Idempotency-Key": payload["notice"]}
+        body = msgspec.json.encode(payload)
+        headers = {"Idempotency-Key": payload["notice"]}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(read_secret(self._secret_file).encode(), body, now)
         await self._poster.post_bytes(body, headers)

@@ -5,29 +5,44 @@ lasts. A *location* alert is about a minority of locations that cannot reach the
 alert of each kind, and one for each location. :mod:`cfa.detectors.checks.groups` turns alerts into incidents.
 """
 
-from collections import Counter
 from enum import StrEnum
 from types import MappingProxyType
-from typing import Literal
+from typing import Literal, NamedTuple, Self
 
 import msgspec
 
-from cfa.detectors.checks.downtime import DowntimeMeter
+from cfa.detectors.checks.downtime import DowntimeMeter, whole_second
 from cfa.statistics.spans import Stretch
 from fivenines_core.model.page_after import RECOVERY_SECONDS
-from fivenines_core.wire.flapping import Returns
+from fivenines_core.model.subject import Subject
+from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
 from fivenines_core.wire.incident import LEARNED_LATE, FailureExample, Severity, Span
+from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
 
 AlertKind = Literal["outage", "chronic", "location"]
-TargetKey = tuple[str, str]
-"""A check and an address. The address is empty if the check has only one, or if its name did not resolve."""
 
-RECOVERED, BLIP = "recovered", "blip"
+NO_ADDRESS = ""
+"""The address of results that name none: all results of a check with one address, or else its failed DNS lookups."""
+
+RECOVERED = "recovered"
+BLIP = "blip"
 RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
 """The reasons for an alert's end that mean that the service is up again."""
 MAX_EXAMPLES = 5
 MAX_ENDPOINTS = 64
+
+
+class TargetKey(NamedTuple):
+    """The name of a *target*: one check at one address."""
+
+    check: str
+    address: str
+
+    @classmethod
+    def of(cls, subject: Subject) -> Self:
+        """Return the target that a result is about."""
+        return cls(subject.check, subject.address or NO_ADDRESS)
 
 
 class AlertState(StrEnum):
@@ -83,7 +98,7 @@ class AlertCounts(msgspec.Struct):
     planned_failures: int = 0
     wrong_responses: int = 0
     successes_since: int = 0
-    last_failure_at: float = 0.0
+    last_failure_at: Timestamp = NEVER
     reasons: dict[str, int] = {}
     phases: dict[str, int] = {}
     checks: dict[str, int] = {}
@@ -96,31 +111,36 @@ class AlertCounts(msgspec.Struct):
     def add_failure(self, failure: Failure, count: int = 1) -> None:
         """Count a failed probe, or several that failed alike."""
         example = failure.example
-        self.failures, self.attempts, self.successes_since = self.failures + count, self.attempts + count, 0
-        self.planned_failures += count * failure.is_planned
-        self.wrong_responses += count * failure.is_wrong_response
+        self.failures += count
+        self.attempts += count
+        self.successes_since = 0
+        if failure.is_planned:
+            self.planned_failures += count
+        if failure.is_wrong_response:
+            self.wrong_responses += count
         self.last_failure_at = max(self.last_failure_at, example.at)
-        for counts, name in (
-            (self.reasons, example.reason),
-            (self.phases, failure.phase or ""),
-            (self.checks, failure.target[0]),
-            (self.locations, failure.location),
-            (self.failing_hosts, example.host),
-        ):
-            counts[name] = counts.get(name, 0) + count
+        _add(self.reasons, {example.reason: count})
+        _add(self.phases, {failure.phase or "": count})
+        _add(self.checks, {failure.target.check: count})
+        _add(self.locations, {failure.location: count})
+        _add(self.failing_hosts, {example.host: count})
         if example.address and example.address not in self.endpoints:
-            self.endpoints = [*self.endpoints[1 - MAX_ENDPOINTS :], example.address]
+            self.endpoints = [*self.endpoints, example.address][-MAX_ENDPOINTS:]
         others = [old for old in self.examples if (old.endpoint, old.reason) != (example.endpoint, example.reason)]
         self._keep_examples([example, *others])
 
     def add_failures_of(self, other: "AlertCounts") -> None:
         """Add counts that hold only failures."""
-        self.failures, self.attempts = self.failures + other.failures, self.attempts + other.failures
+        self.failures += other.failures
+        self.attempts += other.failures
         self.planned_failures += other.planned_failures
         self.wrong_responses += other.wrong_responses
         self.last_failure_at = max(self.last_failure_at, other.last_failure_at)
-        for field in ("reasons", "phases", "checks", "locations", "failing_hosts"):
-            setattr(self, field, dict(Counter(getattr(self, field)) + Counter(getattr(other, field))))
+        _add(self.reasons, other.reasons)
+        _add(self.phases, other.phases)
+        _add(self.checks, other.checks)
+        _add(self.locations, other.locations)
+        _add(self.failing_hosts, other.failing_hosts)
         self.endpoints = list(dict.fromkeys([*self.endpoints, *other.endpoints]))[-MAX_ENDPOINTS:]
         examples = {(example.endpoint, example.reason): example for example in (*self.examples, *other.examples)}
         self._keep_examples(list(examples.values()))
@@ -136,85 +156,126 @@ class AlertCounts(msgspec.Struct):
         """Count successful probes."""
         self.attempts += count
         self.successes_since += count
-        self.succeeding_hosts[host] = self.succeeding_hosts.get(host, 0) + count
+        _add(self.succeeding_hosts, {host: count})
+
+
+def _add(totals: dict[str, int], counts: dict[str, int]) -> None:
+    for name, count in counts.items():
+        totals[name] = totals.get(name, 0) + count
 
 
 class Alert(msgspec.Struct, kw_only=True):
-    """One problem of one service.
+    """One problem of one service."""
 
-    ``targets`` are those that have failed and not yet recovered, and ``scope`` names the narrowest thing that holds
-    them. ``is_failing`` is false while the alert only waits for its recovery to last. ``down_seconds`` is for how long
-    it has failed without ten healthy seconds, from ``unbroken_since`` on. ``partial_at`` is the latest time at which
-    the rule for partial failures was met, or 0. ``down_span`` is the run of failures that makes it a total outage.
-    ``recovered_at`` is set while its recovery is confirmed, but has yet to last.
-
-    ``incident_id`` is set once the alert belongs to an incident. ``returns`` is set for an outage that came back soon
-    after it was resolved. ``ended_at`` is the time from which the service was up again, and
-    ``end_reason`` says why the alert ended. ``note`` is a remark for the message. ``earlier`` holds the start
-    and end of the service's previous alerts in the same open incident.
-    """
-
-    service: str
+    service: ServiceName
     kind: AlertKind
-    started_at: float
+    started_at: Timestamp
     location: str = ""
+    """The location that cannot reach the service, if that is its kind."""
     severity: Severity = "page"
     state: AlertState = AlertState.HEALTHY
     reason: str = ""
+    """The rule by which it fired."""
     targets: list[TargetKey] = []
-    scope: dict[str, str] = {}
+    """The targets that have failed and not yet recovered."""
+    scope: Scope = {}
+    """The narrowest thing that holds these targets."""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
     downtime: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
     is_failing: bool = True
-    recovered_at: float | None = None
-    partial_at: float = 0.0
+    """False while it only waits for its recovery to last."""
+    recovered_at: Timestamp | None = None
+    """Set while its recovery is confirmed, but has yet to last."""
+    partial_at: Timestamp = NEVER
+    """The latest time at which the rule for partial failures was met."""
     down_span: Span | None = None
-    unbroken_since: float | None = None
+    """The run of failures that makes it a total outage."""
+    unbroken_since: Timestamp | None = None
+    """It has failed since then without ten healthy seconds."""
     down_seconds: float = 0.0
+    """The length of that stretch of failures."""
     recovery_seconds: float = RECOVERY_SECONDS
+    """For how long the service must work before it ends."""
     incident_id: str | None = None
     returns: Returns | None = None
+    """Set for an outage that came back soon after it was resolved."""
     has_fired: bool = False
-    ended_at: float | None = None
+    ended_at: Timestamp | None = None
+    """The time from which the service was up again."""
     end_reason: str = ""
     note: str = ""
-    earlier: list[tuple[float, float]] = []
+    """A remark for the message."""
+    earlier: list[Span] = []
+    """The service's previous alerts in the same open incident."""
     earlier_downtime: float = 0.0
+    """The seconds of downtime in those."""
 
     @property
     def key(self) -> str:
         """The name of the alert among those of its service."""
         return f"{self.kind}/{self.location}" if self.location else self.kind
 
+    @property
+    def was_partial(self) -> bool:
+        """True if it has met the rule for partial failures at some time."""
+        return self.partial_at != NEVER
+
     def began_in(self, cut_off: CutOff) -> bool:
-        """Return whether it began with failures of a centre that was cut off."""
-        return self.kind != "chronic" and any(
-            cut_off.covers(host, self.started_at) for host in self.counts.failing_hosts
-        )
+        """Return whether it began with failures of a centre that was cut off. A chronic alert rests on many more."""
+        if self.kind == "chronic":
+            return False
+        return any(cut_off.covers(host, self.started_at) for host in self.counts.failing_hosts)
 
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return its downtime up to its recovery, or up to ``at``."""
-        return self.downtime.stretches(float(round(self.ended_at or self.recovered_at or at)))
+        until = self.ended_at or self.recovered_at or at
+        return self.downtime.stretches(whole_second(until))
 
     def downtime_seconds(self, at: float) -> float:
         """Return its downtime together with that of the service's ``earlier`` alerts."""
         return self.earlier_downtime + sum(stretch.seconds for stretch in self.stretches(at))
 
+    # --- Stretches of failures, and the flapping rule ---
+
     def record_failing(self, since: float, until: float) -> None:
         """Record a time in which the service was down, or failed a part of its probes."""
-        self.unbroken_since, self.recovered_at = self.unbroken_since or since, None
-        self.is_failing, self.down_seconds = True, max(self.down_seconds, until - self.unbroken_since)
-        self.count_return()
+        if self.unbroken_since is None:
+            self.unbroken_since = since
+        self.down_seconds = max(self.down_seconds, until - self.unbroken_since)
+        self.is_failing = True
+        self.recovered_at = None
+        self._count_return()
 
-    def count_return(self) -> None:
-        """Apply the flapping rule to the current stretch of failures."""
+    def record_recovery(self, up_since: float) -> None:
+        """Record that the service has worked for ten seconds. Its next failure begins a new stretch."""
+        self.unbroken_since = None
+        self.down_seconds = 0.0
+        if self.recovered_at is None:
+            self.recovered_at = up_since
+
+    def become_return(self) -> None:
+        """Put it under the flapping rule, so that it stays open until the service has worked for a long time."""
+        self.recovery_seconds = max(self.recovery_seconds, RETURN_RECOVERY_SECONDS)
+        self.returns = Returns(self.unbroken_since or self.started_at)
+        self._count_return()
+
+    def _count_return(self) -> None:
         if self.returns and self.unbroken_since and self.has_fired:
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
+
+    def continue_from(self, previous: "Alert") -> None:
+        """Take over from the service's previous alert in the same incident, whose cost includes both."""
+        self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
+        self.earlier_downtime = previous.downtime_seconds(self.started_at)
+        self.counts.planned_failures += previous.counts.planned_failures
+
+    # --- States ---
 
     def signal(self, signal: Signal) -> None:
         """Move to the next state."""
         self.state = TRANSITIONS.get((self.state, signal), self.state)
-        self.has_fired |= self.state is AlertState.FIRING
+        if self.state is AlertState.FIRING:
+            self.has_fired = True
 
     def fire(self, reason: str) -> None:
         """Make it notify."""
@@ -224,8 +285,14 @@ class Alert(msgspec.Struct, kw_only=True):
     def end(self, signal: Signal, up_since: float, reason: str) -> None:
         """End it, because the service has been up since then."""
         self.signal(signal)
-        self.ended_at, self.end_reason, self.is_failing = up_since, reason, False
+        self._record_end(up_since, reason)
 
     def close(self, reason: str, at: float) -> None:
         """End it without a good result."""
-        self.state, self.ended_at, self.end_reason, self.is_failing = AlertState.HEALTHY, at, reason, False
+        self.state = AlertState.HEALTHY
+        self._record_end(at, reason)
+
+    def _record_end(self, at: float, reason: str) -> None:
+        self.ended_at = at
+        self.end_reason = reason
+        self.is_failing = False

@@ -7,6 +7,7 @@ machine is away, and that time counts against nobody.
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
+from fivenines_core.wire.marks import NEVER, Timestamp
 
 GAP_SECONDS = 5.0
 """Canaries report every second, so a longer silence means that they or the collector were away."""
@@ -15,27 +16,30 @@ RECONNECT_SECONDS = 15.0
 
 
 class Attendance(msgspec.Struct):
-    """The latest report of each of the ``hosts`` and ``locations``, and of any of them (``reported_at``).
+    """The times of the canaries' latest reports."""
 
-    Each location has reported without a gap since its ``resumed_at``. ``watched_since`` is the end of the latest gap in
-    the whole feed.
-    """
-
-    reported_at: float = 0.0
-    watched_since: float = 0.0
-    hosts: dict[str, float] = {}
-    locations: dict[str, float] = {}
-    resumed_at: dict[str, float] = {}
+    reported_at: Timestamp = NEVER
+    """The latest report of any host."""
+    watched_since: Timestamp = NEVER
+    """The end of the latest gap in the whole feed."""
+    hosts: dict[str, Timestamp] = {}
+    locations: dict[str, Timestamp] = {}
+    resumed_at: dict[str, Timestamp] = {}
+    """The time since which each location has reported without a gap."""
 
     def record_report(self, host: str, location: str, at: float) -> None:
         """Record that a host has reported."""
-        if (gap := at - self.reported_at) > GAP_SECONDS:
-            self.watched_since = at if self.reported_at else 0.0
+        gap = at - self.reported_at
+        if gap > GAP_SECONDS and self.reported_at != NEVER:
+            # Nobody could report. Otherwise the first location to come back would find all others dead, and decide alone.
+            self.watched_since = at
             self.hosts = {name: seen_at + gap for name, seen_at in self.hosts.items()}
             self.locations = {name: seen_at + gap for name, seen_at in self.locations.items()}
-        if at - self.locations.get(location, 0.0) > GAP_SECONDS:
+        if at - self.locations.get(location, NEVER) > GAP_SECONDS:
             self.resumed_at[location] = at
-        self.reported_at = self.hosts[host] = self.locations[location] = at
+        self.reported_at = at
+        self.hosts[host] = at
+        self.locations[location] = at
 
     def forget_silent(self) -> None:
         """Forget those that are silent, such as replaced containers."""
@@ -45,15 +49,16 @@ class Attendance(msgspec.Struct):
 
     def is_living(self, location: str) -> bool:
         """Return whether one of a location's hosts has reported recently."""
-        return self.reported_at - self.locations.get(location, 0.0) <= BLIND_SECONDS
+        return self.reported_at - self.locations.get(location, NEVER) <= BLIND_SECONDS
 
     def is_host_living(self, host: str) -> bool:
         """Return whether a host has reported recently."""
-        return self.reported_at - self.hosts.get(host, 0.0) <= BLIND_SECONDS
+        return self.reported_at - self.hosts.get(host, NEVER) <= BLIND_SECONDS
 
-    def unbroken_seconds(self, location: str, since: float = 0.0) -> float:
+    def unbroken_seconds(self, location: str, since: float = NEVER) -> float:
         """Return for how long after ``since`` a location had reported without a gap at its latest report."""
-        return self.locations.get(location, 0.0) - max(since, self.watched_since, self.resumed_at.get(location, 0.0))
+        unbroken_since = max(since, self.watched_since, self.resumed_at.get(location, NEVER))
+        return self.locations.get(location, NEVER) - unbroken_since
 
     def is_caught_up(self, location: str) -> bool:
         """Return whether a location has reported for so long that no result can be left in its spool."""

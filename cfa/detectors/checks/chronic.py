@@ -10,7 +10,8 @@ from cfa.config.policy import SECONDS_PER_YEAR
 from cfa.detectors.checks.alert import RECOVERED, Alert, Failure, Signal, TargetKey
 from cfa.detectors.checks.location import MIN_LOCATION_SECONDS
 from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, ChronicTest
-from cfa.detectors.checks.target import GRACE_SECONDS
+from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.vote import GRACE_SECONDS
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.wire.incident import Severity
 
@@ -32,44 +33,58 @@ class ChronicRule(msgspec.Struct, array_like=True):
     def evaluate(self, votes: ServiceVotes, now: float) -> list[Alert]:
         """Count a failure that has proved to be isolated. Return the alert if it ends."""
         ended = []
-        if (alert := self.alert) and self.test.is_clean(now - alert.counts.last_failure_at):
+        alert = self.alert
+        if alert and self.test.is_clean(quiet_seconds=now - alert.counts.last_failure_at):
             alert.end(Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED)
             ended.append(alert)
             self.reset()
-        if (failure := self.isolated) and now - failure.example.at > _seconds_to_confirm(votes, failure, now):
+
+        failure = self.isolated
+        if failure and now - failure.example.at > _seconds_to_confirm(votes, failure, now):
             self.isolated = None
-            if votes.results.get(failure.target):
-                self._count(votes, failure)
+            if target := votes.results.get(failure.target):  # its check may have been removed meanwhile
+                self._count(votes, failure, target)
         return ended
 
     def reset(self) -> None:
         """Forget the alert, which has ended, and its evidence."""
-        self.alert, self.test = None, ChronicTest()
+        self.alert = None
+        self.test = ChronicTest()
 
     def apply_burn_rates(self, votes: ServiceVotes, key: TargetKey) -> None:
         """Open or escalate the alert if the service meets one of the optional burn-rate rules."""
         if severity := votes.environment.burn_severity(votes.service.name):
             self._report(votes, severity, "burn_rate", key)
 
-    def _count(self, votes: ServiceVotes, failure: Failure) -> None:
-        test, service, allowed = self.test, votes.service, 1.0 - votes.service.objective
-        evidence = test.add_failure(failure.example.at, failure.location, allowed)
-        threshold = (service.probes_per_second or 1.0) * SECONDS_PER_YEAR / votes.environment.false_pages_per_year
-        if evidence >= threshold and (self.alert is None or len(test.failures) == KEPT_FAILURES):
-            latest, target = KEPT_FAILURES if self.alert else FAILURES_TO_OPEN, votes.results.get(failure.target)
-            pages = test.deserves_page(allowed, latest, target.voters if target else 1, service.quorum)
-            test.failures = test.failures[-latest:]
+    def _count(self, votes: ServiceVotes, failure: Failure, target: Target) -> None:
+        service = votes.service
+        allowed_ratio = 1.0 - service.objective
+        evidence = self.test.add_failure(failure.example.at, failure.location, allowed_ratio)
+        # The threshold is the number of probes that may pass, on average, between two false alarms.
+        probes_per_year = (service.probes_per_second or 1.0) * SECONDS_PER_YEAR
+        threshold = probes_per_year / votes.environment.false_pages_per_year
+        # A ticket opens on a few failures. It becomes a page only once many have given a better estimate of the rate.
+        sample_size = FAILURES_TO_OPEN if self.alert is None else KEPT_FAILURES
+        has_enough_failures = self.alert is None or len(self.test.failures) == KEPT_FAILURES
+
+        if evidence >= threshold and has_enough_failures:
+            deserves_page = self.test.deserves_page(allowed_ratio, sample_size, target.voters, service.quorum)
+            self.test.failures = self.test.failures[-sample_size:]
             if self.alert is None:
-                self.alert = votes.new_alert("chronic", test.failures[0][0])
-                self.alert.counts.attempts += sum(successes for _, _, successes in test.failures[1:])
-            self._report(votes, "page" if pages else "ticket", "chronic_failures", failure.target)
+                first, *later = self.test.failures
+                self.alert = votes.new_alert("chronic", first.at)
+                self.alert.counts.attempts += sum(each.successes_before for each in later)
+            self._report(votes, "page" if deserves_page else "ticket", "chronic_failures", failure.target)
         self.apply_burn_rates(votes, failure.target)
 
     def _report(self, votes: ServiceVotes, severity: Severity, reason: str, key: TargetKey) -> None:
-        alert = self.alert = self.alert or votes.new_alert("chronic", votes.recent_failures[-1].example.at)
+        if self.alert is None:
+            self.alert = votes.new_alert("chronic", votes.recent_failures[-1].example.at)
+        alert = self.alert
         votes.add_target(alert, key)
         if not alert.has_fired:
             votes.sample(alert, votes.recent_failures)
+        # A ticket may become a page, but never the reverse.
         if not alert.has_fired or severity == "page":
             alert.severity = severity
             votes.fire(alert, reason)
@@ -77,7 +92,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
 
 def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
     """Return whether the planned probe before this one failed too, although later successes overtook both."""
-    timing, at = votes.results.timing(failure.target[0]), failure.example.at
+    timing = votes.results.timing(failure.target.check)
+    at = failure.example.at
     since = at - min(1.5 * timing.interval_seconds, timing.timeout_seconds)
     return any(
         other.is_planned and other.target == failure.target and since <= other.example.at < at
@@ -87,9 +103,14 @@ def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
 
 def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> float:
     """Return the time after which a failure would have become an outage, if it were one."""
-    timing, target = votes.results.timing(failure.target[0]), votes.results.get(failure.target)
-    if target and (vote := target.votes.get(failure.location)) and vote.is_down:
-        return timing.unknown_seconds  # its next probe or the other locations may yet agree
-    retried = 2 * timing.timeout_seconds + GRACE_SECONDS
-    is_timeout = any(target.up_since is None for target in votes.suspects.values())
-    return max(retried if is_timeout else 0.0, min(votes.page_after(now), MIN_LOCATION_SECONDS))
+    timing = votes.results.timing(failure.target.check)
+    target = votes.results.get(failure.target)
+    vote = target.votes.get(failure.location) if target else None
+    # No success has followed yet. Its next probe, or the other locations, may still agree with it.
+    if vote and vote.is_down:
+        return timing.unknown_seconds
+    seconds = min(votes.page_after(now), MIN_LOCATION_SECONDS)
+    # Another target is not up either, and its retry may be waiting for its timeout.
+    if any(suspect.up_since is None for suspect in votes.suspects.values()):
+        return max(seconds, 2 * timing.timeout_seconds + GRACE_SECONDS)
+    return seconds

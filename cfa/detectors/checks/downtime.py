@@ -10,22 +10,29 @@ from collections.abc import Mapping
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
-from cfa.detectors.checks.target import GRACE_SECONDS, Target, Timing
+from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.vote import GRACE_SECONDS, Timing
 from cfa.statistics.spans import Stretch, worst_of
+from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MAX_STRETCHES = 256
 
 
-class DownCheck(msgspec.Struct, kw_only=True):
-    """A check that has been down at these ``addresses`` ``since`` then, and at any since ``began_at``.
+def whole_second(at: float) -> float:
+    """Round a time to the second. Successes carry only their second, so downtime is no more exact than that."""
+    return float(round(at))
 
-    Its next result is overdue at ``known_until``.
-    """
+
+class DownCheck(msgspec.Struct, kw_only=True):
+    """A check that is down."""
 
     addresses: list[str]
-    since: float
-    began_at: float
-    known_until: float
+    since: Timestamp
+    """It has been down at exactly these addresses since this time."""
+    began_at: Timestamp
+    """It has been down at any address since this time."""
+    known_until: Timestamp
+    """Its next result is overdue at this time."""
     share: float = 1.0
 
     def is_known_at(self, at: float) -> bool:
@@ -34,62 +41,102 @@ class DownCheck(msgspec.Struct, kw_only=True):
 
     def until(self, at: float) -> Stretch:
         """Return its downtime up to ``at``, or until its results stopped."""
-        end = at if self.is_known_at(at) else max(self.since, float(round(self.known_until - GRACE_SECONDS)))
-        return Stretch(self.since, end, self.share)
+        if self.is_known_at(at):
+            return Stretch(self.since, at, self.share)
+        stopped_at = whole_second(self.known_until - GRACE_SECONDS)
+        return Stretch(self.since, max(self.since, stopped_at), self.share)
+
+    def update_share(self, targets: Mapping[str, Target]) -> None:
+        """Set the share of the check's addresses that are down, given all its targets by address."""
+        # Without an address, it is the check's only one, or the DNS lookup that all of them need.
+        if not all(self.addresses):
+            self.share = 1.0
+            return
+        # An address that has not succeeded since the outage began is not known to work, and does not count.
+        working = 0
+        for address, target in targets.items():
+            has_succeeded = any(vote.good_at >= self.began_at for vote in target.votes.values())
+            if address and address not in self.addresses and has_succeeded:
+                working += 1
+        self.share = len(self.addresses) / (len(self.addresses) + working)
 
 
 class DowntimeMeter(msgspec.Struct):
-    """The stretches that have ``ended``, and the checks that are still ``down``.
-
-    ``samples`` has the seconds of sampled failures by check and location; ``sampled_seconds`` of them have been counted.
-    ``scope`` holds what all failing targets had in common, for maintenance of a part of the service.
-    """
+    """The stretches that have ``ended``, and the checks that are still ``down``."""
 
     ended: list[Stretch] = []
     down: dict[str, DownCheck] = {}
     samples: dict[str, dict[str, float]] = {}
+    """The seconds of sampled failures, by check and location."""
     sampled_seconds: float = 0.0
-    sampled_until: float = 0.0
-    scope: dict[str, str] | None = None
+    """How many of those seconds have been added as downtime."""
+    sampled_until: Timestamp = NEVER
+    """The end of the latest stretch that they were added as."""
+    scope: Scope | None = None
+    """What all failing targets had in common, for maintenance of a part of the service."""
 
     def widen_scope(self, check: str, address: str, zone: str | None) -> None:
         """Add a failing target."""
-        own = {"endpoint": check, "router": address, "zone": zone or ""}
-        known = own if self.scope is None else self.scope
-        self.scope = {key: value for key, value in known.items() if value and own[key] == value}
+        of_target = {"endpoint": check, "router": address, "zone": zone or ""}
+        so_far = of_target if self.scope is None else self.scope
+        self.scope = {key: value for key, value in so_far.items() if value and of_target[key] == value}
 
     def follow(
         self, check: str, targets: Mapping[str, Target], counted: Target, timing: Timing, min_seconds: float
     ) -> None:
-        """Apply the votes on a check, whose target ``counted`` may have changed. Shorter failures are left to samples."""
-        addresses = [address for address, target in targets.items() if target.adds_downtime]
-        failed_at = max((vote.failed_at for each in addresses for vote in targets[each].votes.values()), default=0.0)
-        at = began_at = float(round(_changed_at(counted, timing)))
-        if down := self.down.get(check):
-            down.share = _share(down, targets)
-            if addresses == down.addresses and down.is_known_at(failed_at):
-                down.known_until = max(down.known_until, failed_at + timing.overdue_seconds)
-                return
-            at, began_at = max(at, down.since), down.began_at
-            if at - began_at >= min_seconds:
-                self.add(down.until(at))
-            del self.down[check]
-        if addresses and (down or counted.adds_downtime):
-            known_until = failed_at + timing.overdue_seconds
-            down = self.down[check] = DownCheck(
-                addresses=addresses, since=at, began_at=began_at, known_until=known_until
-            )
-            down.share = _share(down, targets)
+        """Apply the votes on a check, whose target ``counted`` may have changed.
 
-    def sample(self, check: str, location: str, at: float, seconds: float, locations_needed: int) -> None:
-        """Count a failed planned probe that stands for so many ``seconds``."""
+        A new stretch begins whenever the failing addresses change. An outage under ``min_seconds`` is left to samples.
+        """
+        addresses = [address for address, target in targets.items() if target.adds_downtime]
+        failures = (vote.failed_at for address in addresses for vote in targets[address].votes.values())
+        failed_at = max(failures, default=NEVER)
+        known_until = failed_at + timing.overdue_seconds
+        changed_at = whole_second(_changed_at(counted, timing))
+
+        previous = self.down.get(check)
+        if previous is None:
+            if counted.adds_downtime:
+                self._begin(
+                    check,
+                    DownCheck(addresses=addresses, since=changed_at, began_at=changed_at, known_until=known_until),
+                    targets,
+                )
+            return
+
+        previous.update_share(targets)
+        if addresses == previous.addresses and previous.is_known_at(failed_at):
+            previous.known_until = max(previous.known_until, known_until)
+            return
+
+        changed_at = max(changed_at, previous.since)
+        if changed_at - previous.began_at >= min_seconds:
+            self.add(previous.until(changed_at))
+        del self.down[check]
+        if addresses:
+            following = DownCheck(
+                addresses=addresses, since=changed_at, began_at=previous.began_at, known_until=known_until
+            )
+            self._begin(check, following, targets)
+
+    def _begin(self, check: str, down: DownCheck, targets: Mapping[str, Target]) -> None:
+        down.update_share(targets)
+        self.down[check] = down
+
+    def sample(self, check: str, location: str, at: float, seconds: float, quorum: int) -> None:
+        """Count a failed planned probe that stands for so many ``seconds``, as far as ``quorum`` locations agree."""
         by_location = self.samples.setdefault(check, {})
         by_location[location] = by_location.get(location, 0.0) + seconds
-        agreed = sorted(by_location.values())[-locations_needed] if len(by_location) >= locations_needed else 0.0
-        if agreed > self.sampled_seconds:
-            start = max(at, self.sampled_until)
-            self.sampled_until, self.sampled_seconds = start + agreed - self.sampled_seconds, agreed
-            self.add(Stretch(start, self.sampled_until))
+        if len(by_location) < quorum:
+            return
+        agreed_seconds = sorted(by_location.values())[-quorum]
+        if agreed_seconds <= self.sampled_seconds:
+            return
+        # The stretches are laid end to end. If they overlapped, the overlap would count only once.
+        start = max(at, self.sampled_until)
+        self.sampled_until = start + agreed_seconds - self.sampled_seconds
+        self.sampled_seconds = agreed_seconds
+        self.add(Stretch(start, self.sampled_until))
 
     def add(self, stretch: Stretch) -> None:
         """Add a stretch that has ended."""
@@ -99,32 +146,30 @@ class DowntimeMeter(msgspec.Struct):
 
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return the downtime up to ``at``, in order and without overlaps."""
-        parts = worst_of([*self.ended, *(down.until(at) for down in self.down.values())])
-        return tuple(Stretch(start, min(end, at), share) for _, (start, end, share) in parts if start < at)
+        ongoing = [down.until(at) for down in self.down.values()]
+        parts = [part for _, part in worst_of([*self.ended, *ongoing])]
+        return tuple(Stretch(part.start, min(part.end, at), part.share) for part in parts if part.start < at)
 
 
 def _changed_at(target: Target, timing: Timing) -> float:
     """Return when a target's downtime began, or else when it ended."""
-    if not target.adds_downtime:  # one location's spool may be far ahead of the others'
-        return min(
-            target.up_since or target.down_until, target.down_until + timing.interval_seconds + timing.timeout_seconds
-        )
-    return max(target.down_from, target.outvoted_until)
+    if target.adds_downtime:
+        return max(target.down_from, target.outvoted_until)
+    # One location's spool may be far ahead of the others'. The outage cannot have lasted beyond the next probe.
+    next_result_at = target.down_until + timing.interval_seconds + timing.timeout_seconds
+    return min(target.up_since or target.down_until, next_result_at)
 
 
-def _share(down: DownCheck, targets: Mapping[str, Target]) -> float:
-    """Return the share of addresses that are down. One that has not succeeded since the outage began has no say."""
-    others = (target for address, target in targets.items() if address and address not in down.addresses)
-    working = sum(any(vote.good_at >= down.began_at for vote in target.votes.values()) for target in others)
-    return 1.0 if "" in down.addresses else len(down.addresses) / (len(down.addresses) + working)
-
-
-def _condensed(stretches: list[Stretch], seconds: float = 10.0) -> list[Stretch]:
-    """Join ever more distant neighbours until there is room again. The downtime stays the same."""
+def _condensed(stretches: list[Stretch], max_seconds: float = 10.0) -> list[Stretch]:
+    """Join neighbours into ever longer stretches until there is room again. The downtime stays the same."""
     joined = stretches[:1]
     for stretch in stretches[1:]:
-        if (width := stretch.end - joined[-1].start) <= seconds:
-            joined[-1] = Stretch(joined[-1].start, stretch.end, (joined[-1].seconds + stretch.seconds) / width)
+        last = joined[-1]
+        seconds = stretch.end - last.start
+        if seconds <= max_seconds:
+            joined[-1] = Stretch(last.start, stretch.end, share=(last.seconds + stretch.seconds) / seconds)
         else:
             joined.append(stretch)
-    return joined if len(joined) <= MAX_STRETCHES // 2 else _condensed(joined, 2 * seconds)
+    if len(joined) > MAX_STRETCHES // 2:
+        return _condensed(joined, 2 * max_seconds)
+    return joined

@@ -7,6 +7,7 @@ import msgspec
 from cfa.detectors.checks.alert import RECOVERED, Alert, AlertState
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import append_event, as_false_alarm, close_incident
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
 
 
@@ -26,10 +27,14 @@ def earlier_outage(alert: Alert) -> Alert:
 
 def without_false_parts(closed: Incident, cut_off: CutOff, at: float) -> IncidentEvent | None:
     """Return the event that corrects a closed incident, if it needs one. Failures after the cut-off were real."""
-    is_concerned = not set(closed.evidence.hosts).isdisjoint(cut_off.hosts) and closed.closed_reason != CENTRE_CUT_OFF
-    if not is_concerned or (closed.recovery and closed.recovery.last_failure_at >= cut_off.until):
+    if closed.closed_reason == CENTRE_CUT_OFF:
         return None
-    real = tuple(part for part in closed.affected if part.earlier or (part.since or 0.0) < cut_off.since)
+    was_seen_by_centre = not set(closed.evidence.hosts).isdisjoint(cut_off.hosts)
+    failed_afterwards = closed.recovery is not None and closed.recovery.last_failure_at >= cut_off.until
+    if not was_seen_by_centre or failed_afterwards:
+        return None
+    # A service that had begun to fail before the cut-off really did.
+    real = tuple(part for part in closed.affected if part.earlier or (part.since or NEVER) < cut_off.since)
     if not real:
         return close_incident(as_false_alarm(closed, cut_off), at, CENTRE_CUT_OFF)
     if len(real) == len(closed.affected):

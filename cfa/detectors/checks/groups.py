@@ -1,18 +1,19 @@
 """Turn the alerts of single services into incidents, so that a common cause pages once (pure).
 
-An alert joins an open incident only if that incident's page can stand for its own. Otherwise it gets a new one, which
-has its own key in a pager. An exception while grouping or describing an alert gives it a plain incident.
+An alert joins an open incident only if that incident's page can stand for its own
+(:mod:`cfa.detectors.checks.common_cause`). Otherwise it gets a new one, which has its own key in a pager. An exception
+while grouping or describing an alert gives it a plain incident.
 """
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
-import msgspec
-
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import BLIP, RECOVERED, RECOVERY_REASONS, Alert, AlertState
+from cfa.detectors.checks.common_cause import CommonCause
 from cfa.detectors.checks.describe import IncidentWriter, affected_service, plain_details
 from cfa.detectors.checks.false_alarm import earlier_outage, without_false_parts
+from cfa.detectors.checks.group import Group, GroupsState, Members, Resolution, by_incident
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
@@ -25,233 +26,222 @@ from cfa.incidents.lifecycle import (
     reopen_incident,
     with_details,
 )
+from cfa.incidents.source import Source
 from cfa.incidents.triage import Triage
+from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
+from fivenines_core.wire.flapping import RETURN_SECONDS, RETURNED, STAYS_DOWN
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService, EventName
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
-
-SAME_TIME_SECONDS = 10.0
-FIRST_PROBE_SECONDS = 120.0
-"""An outage may have begun before a page if it was not seen healthy since, and its first probe failed this soon."""
-
-
-class Group(msgspec.Struct):
-    """An open incident, and its alerts that have ``ended``.
-
-    ``follows`` is set after an upgrade, if one service had several incidents: it names the one that has the service's
-    alert now, and this one ends with it.
-    """
-
-    incident: Incident
-    ended: list[Alert] = []
-    follows: str = ""
-
-
-class GroupsState(msgspec.Struct):
-    """Open groups and recently closed incidents by id, and each service's latest resolved page with its time."""
-
-    open: dict[str, Group] = {}
-    closed: dict[str, Incident] = {}
-    resolved: dict[str, tuple[str, float]] = {}
 
 
 class IncidentGroups:
-    """Assigns alerts to incidents, and emits the incidents' events."""
+    """Assigns alerts to incidents, and emits the incidents' events.
+
+    ``healthy_at`` returns when an alert's service was last seen to work.
+    """
 
     def __init__(
         self, inventory: Inventory, triage: Triage, writer: IncidentWriter, healthy_at: Callable[[Alert], float]
     ) -> None:
-        self._inventory, self._triage, self._writer, self._healthy_at = inventory, triage, writer, healthy_at
+        self._inventory = inventory
+        self._triage = triage
+        self._writer = writer
+        self._healthy_at = healthy_at
         self.state = GroupsState()
 
     def incidents(self, alerts: Iterable[Alert]) -> list[Incident]:
         """Return the open incidents with their current counts, and those that closed recently."""
-        members = _by_incident(alerts)
+        members = by_incident(alerts)
         current = [self._described(group, members.get(name, [])) for name, group in self.state.open.items()]
         return [*current, *self.state.closed.values()]
 
     def evaluate(self, alerts: Sequence[Alert], ended: Iterable[Alert], at: float) -> list[IncidentEvent]:
         """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
         run = self._triage.faults.run
-        events = [event for alert in ended for event in run(f"service {alert.service}", self._record_end, alert, at)]
-        members, down = _by_incident(alerts), {alert.service for alert in alerts if alert.kind == "outage"}
+        events = []
+        for alert in ended:
+            events += run(f"service {alert.service}", self._record_end, alert, at)
+
+        members = by_incident(alerts)
+        down = {alert.service for alert in alerts if alert.kind == "outage"}
         for name, group in list(self.state.open.items()):
-            if name not in members:  # its end must not call a service back that it only named, and that fails again
+            if name not in members:
+                # It is about to close. Its all-clear must not cover a service that it only named, and that fails again.
                 group.ended = [old for old in group.ended if old.has_fired or old.service not in down]
             events += run(f"incident {name}", self._follow, group, members.get(name, []), at)
-        unassigned = sorted(
-            (alert for alert in alerts if alert.incident_id is None),
-            key=lambda alert: (alert.started_at, alert.service),
-        )
+
+        unassigned = [alert for alert in alerts if alert.incident_id is None]
+        unassigned.sort(key=lambda alert: (alert.started_at, alert.service))
         for alert in unassigned:
-            if alert.state is AlertState.FIRING and alert.incident_id is None:
-                events += run(f"service {alert.service}", self._assign, alert, unassigned, members, at)
-                events += self._open([alert], members, at) if alert.incident_id is None else ()
+            # An earlier alert of this loop may have taken this one along into its incident.
+            if alert.state is not AlertState.FIRING or alert.incident_id is not None:
+                continue
+            events += run(f"service {alert.service}", self._assign, alert, unassigned, members, at)
+            has_grouping_failed = alert.incident_id is None
+            if has_grouping_failed:
+                events += self._open([alert], members, at)
         return events
 
     def prune(self, at: float) -> None:
         """Forget what closed long ago."""
         state = self.state
-        state.resolved = {name: end for name, end in state.resolved.items() if at - end[1] <= RETURN_SECONDS}
+        state.resolved = {name: each for name, each in state.resolved.items() if at - each.at <= RETURN_SECONDS}
         state.closed = {
-            name: old for name, old in state.closed.items() if at - (old.closed_at or 0.0) < KEEP_CLOSED_SECONDS
+            name: old for name, old in state.closed.items() if at - (old.closed_at or NEVER) < KEEP_CLOSED_SECONDS
         }
 
     # --- Alerts that begin ---
 
-    def _assign(
-        self, alert: Alert, unassigned: Sequence[Alert], members: dict[str, list[Alert]], at: float
-    ) -> list[IncidentEvent]:
-        """Put a firing alert into an incident, together with the other new alerts that belong there."""
+    def _assign(self, alert: Alert, unassigned: Sequence[Alert], members: Members, at: float) -> list[IncidentEvent]:
+        """Put a firing alert into an incident, together with the other new alerts that belong there.
 
-        def together_with(belongs: Callable[[Alert], bool]) -> list[Alert]:
-            others = (
-                other
-                for other in unassigned
-                if other is not alert and other.incident_id is None and other.key == alert.key
-            )
-            return [alert, *(other for other in others if belongs(other) and not self._is_muted(other, at))]
-
-        if earlier := self._returns_to(alert, at):
-            is_muted = self._is_muted(alert, at)
-            joining = together_with(lambda other: not is_muted and self._returns_to(other, at) == earlier)
-            return self._return(earlier, joining, members, at)
-        if alert.kind == "chronic" or self._is_muted(alert, at):
-            return self._open([alert], members, at)
-        if alert.kind == "location":  # the location is the common cause of everything that it cannot reach
-            return self._open(together_with(lambda _: True), members, at)
-        related: list[str] = []
-        for name, triaged in self._triage.incidents.items():
-            explaining = {
-                each.service for each in triaged.alerts if self._triage.is_explaining(triaged.incident, each, at)
-            }
-            failing = [each for each in members.get(name, ()) if each.kind == "outage" and each.service in explaining]
-            if failing and self._related_to(failing)(alert):
-                if (may_join := self._may_join(name, failing))(alert):
-                    group = self.state.open[name]
-                    return [self._update(group, _add_members(group, together_with(may_join), members), "joined", at)]
-                related += [each.service for each in failing]
-        return self._open(together_with(self._related_to([alert])), members, at, tuple(related))
-
-    def _may_join(self, name: str, failing: Sequence[Alert]) -> Callable[[Alert], bool]:
-        """Return a test for alerts that need a ``failing`` service, or may have begun before their page.
-
-        Somebody may have acknowledged that page in a pager, so it cannot stand for an outage that began later. Only
-        the incident's first message surely woke somebody there.
+        Those include pending ones, so that the page names every service that is failing.
         """
-        triaged, is_related = self._triage.incidents[name], self._related_to(failing)
-        services, paged_at = {alert.service for alert in failing}, triaged.incident.opened_at
-        acknowledged = (status.acknowledged_at for status in triaged.alerts if status.acknowledged_at)
-        latest = min((paged_at + FIRST_PROBE_SECONDS, *acknowledged))
-        return lambda other: (
-            not services.isdisjoint(self._inventory.needed_by(other.service))
-            or (is_related(other) and other.started_at <= latest and self._healthy_at(other) <= paged_at)
-        )
+        is_muted = self._is_muted(alert, at)
+        # A muted alert neither joins others nor takes them along. Their page would otherwise wait for its mute.
+        others = [] if is_muted else self._companions(alert, unassigned, at)
 
-    def _related_to(self, alerts: Sequence[Alert]) -> Callable[[Alert], bool]:
-        """Return a test for a common cause with these alerts: a dependency, an address and port, or the same start."""
-        services, started_at = {alert.service for alert in alerts}, min(alert.started_at for alert in alerts)
-        needed = {name for service in services for name in self._inventory.needed_by(service)}
-        endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
-        return lambda other: (
-            abs(other.started_at - started_at) <= SAME_TIME_SECONDS
-            or not endpoints.isdisjoint(other.counts.endpoints)
-            or other.service in needed
-            or not services.isdisjoint(self._inventory.needed_by(other.service))
-        )
+        if earlier_id := self._returns_to(alert, at):
+            returning = [other for other in others if self._returns_to(other, at) == earlier_id]
+            return self._return(earlier_id, [alert, *returning], members, at)
+        if is_muted or alert.kind == "chronic":
+            return self._open([alert], members, at)
+        # The location is the common cause of everything that it cannot reach.
+        if alert.kind == "location":
+            return self._open([alert, *others], members, at)
+        return self._join_or_open(alert, others, members, at)
+
+    def _companions(self, alert: Alert, unassigned: Sequence[Alert], at: float) -> list[Alert]:
+        """Return the other unmuted alerts of the same kind that have no incident yet."""
+        waiting = (other for other in unassigned if other is not alert and other.incident_id is None)
+        return [other for other in waiting if other.key == alert.key and not self._is_muted(other, at)]
+
+    def _join_or_open(self, alert: Alert, others: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
+        """Add an outage to the first incident whose page can stand for it, or else open one."""
+        related_services: list[str] = []
+        for name, triaged in self._triage.incidents.items():
+            failing = self._paged_and_failing(triaged, members.get(name, []), at)
+            if not failing:
+                continue
+            cause = CommonCause(failing, self._inventory)
+            if cause.may_join(alert, triaged, self._healthy_at(alert)):
+                joining = [other for other in others if cause.may_join(other, triaged, self._healthy_at(other))]
+                group = self.state.open[name]
+                return [self._update(group, group.add([alert, *joining], members), "joined", at)]
+            if cause.is_related(alert):
+                related_services += [each.service for each in failing]
+
+        own_cause = CommonCause([alert], self._inventory)
+        together = [other for other in others if own_cause.is_related(other)]
+        return self._open([alert, *together], members, at, tuple(related_services))
+
+    def _paged_and_failing(self, triaged: TriagedIncident, alerts: list[Alert], at: float) -> list[Alert]:
+        """Return those of an incident's open alerts whose page can stand for another outage."""
+        if not alerts:
+            return []
+        needs = self._triage.needs
+        services = {status.service for status in triaged.alerts if needs.is_explaining(triaged.incident, status, at)}
+        return [alert for alert in alerts if alert.kind == "outage" and alert.service in services]
 
     def _is_muted(self, alert: Alert, at: float) -> bool:
+        if not self._triage.mutes:
+            return False
         return bool(self._triage.mutes_covering(affected_service(alert), alert.severity, at))
 
-    def _returns_to(self, alert: Alert, at: float) -> str | None:
-        """Return the incident that an outage continues, if its service was resolved a short while ago."""
-        name, resolved_at = self.state.resolved.get(alert.service, ("", 0.0))
-        is_known = name in self.state.open or name in self.state.closed
-        return name if alert.kind == "outage" and is_known and at - resolved_at <= RETURN_SECONDS else None
-
-    def _details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
-        name = f"service {(alerts or ended)[0].service}"
-        described = self._triage.faults.run(name, lambda: [self._writer.details(alerts, ended)])
-        return described[0] if described else plain_details([*alerts, *ended])
-
     def _open(
-        self, alerts: list[Alert], members: dict[str, list[Alert]], at: float, related: tuple[str, ...] = ()
+        self, alerts: list[Alert], members: Members, at: float, related: tuple[str, ...] = ()
     ) -> list[IncidentEvent]:
-        first, details = alerts[0], self._details(alerts)
+        first = alerts[0]
+        details = self._details(alerts)
         details["related"] = related
         signal = AlarmSignal.PAGE if first.severity == "page" else AlarmSignal.TICKET
+        # A service may have a chronic incident beside an outage, so their ids must differ.
         key = "chronic" if first.kind == "chronic" else ""
         events = self._new_incident(Detection(signal, first.reason, at, details, key), first)
-        group = self.state.open[events[-1].incident.id] = Group(events[-1].incident)
-        _add_members(group, alerts, members)
+        group = Group(events[-1].incident)
+        self.state.open[group.incident.id] = group
+        group.add(alerts, members)
         return events
 
     def _new_incident(self, detection: Detection, alert: Alert) -> list[IncidentEvent]:
         """Open an incident. Its id names the alert if another with this scope has opened in the same second."""
         events = open_incident(detection)
-        if any(
-            events[0].incident.id in known for known in (self.state.open, self.state.closed, self._triage.incidents)
-        ):
+        incident_id = events[0].incident.id
+        if self.state.is_known(incident_id) or incident_id in self._triage.incidents:
             return open_incident(replace(detection, key=f"{alert.service}-{alert.kind}"))
         return events
 
-    def _return(
-        self, name: str, alerts: list[Alert], members: dict[str, list[Alert]], at: float
-    ) -> list[IncidentEvent]:
-        """Continue an incident under the flapping rule. With a long ``page_after``, the return has lasted already."""
+    # --- Alerts that return ---
+
+    def _returns_to(self, alert: Alert, at: float) -> str | None:
+        """Return the incident that an outage continues, if its service was resolved a short while ago."""
+        resolution = self.state.resolved.get(alert.service)
+        if alert.kind != "outage" or resolution is None:
+            return None
+        if at - resolution.at > RETURN_SECONDS or not self.state.is_known(resolution.incident_id):
+            return None
+        return resolution.incident_id
+
+    def _return(self, earlier_id: str, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
+        """Continue an incident under the flapping rule."""
         for alert in alerts:
-            alert.recovery_seconds = max(alert.recovery_seconds, RETURN_RECOVERY_SECONDS)
-            alert.returns = Returns(alert.unbroken_since or alert.started_at)
-            alert.count_return()
-        event: EventName = "updated" if name in self.state.open else "reopened"
-        if name not in self.state.open:
-            details = self._details(alerts)
-            if set(self.state.closed[name].services) <= set(details["services"]):
-                incident = reopen_incident(self.state.closed.pop(name), at, details["first_failure_at"])
-            else:  # the closed incident stays on record for its other services
-                incident = self._new_incident(Detection(AlarmSignal.WATCH, RETURNED, at, details), alerts[0])[
-                    -1
-                ].incident
-            resolved = self.state.resolved  # the services that recovered together also return together
-            resolved |= {
-                service: (incident.id, ended_at) for service, (old, ended_at) in resolved.items() if old == name
-            }
-            name, self.state.open[incident.id] = incident.id, Group(incident)
-        group = self.state.open[name]
-        returned = self._update(group, _add_members(group, alerts, members), RETURNED, at, event)
+            alert.become_return()
+        event_name: EventName
+        if earlier_id in self.state.open:
+            group = self.state.open[earlier_id]
+            event_name = "updated"
+        else:
+            group = self._reopen(earlier_id, alerts, at)
+            event_name = "reopened"
+        open_alerts = group.add(alerts, members)
+        returned = self._update(group, open_alerts, RETURNED, at, event_name)
+        # With a long page_after, the return has lasted already. It pages at once, without an update first.
         if any(alert.returns and alert.returns.lasting for alert in alerts):
-            return [self._update(group, members[name], STAYS_DOWN, at, "paged")]
+            return [self._update(group, open_alerts, STAYS_DOWN, at, "paged")]
         return [returned]
+
+    def _reopen(self, closed_id: str, alerts: list[Alert], at: float) -> Group:
+        """Return an open group for alerts that return to a closed incident."""
+        details = self._details(alerts)
+        do_all_return = set(self.state.closed[closed_id].services) <= set(details["services"])
+        if do_all_return:
+            incident = reopen_incident(self.state.closed.pop(closed_id), at, details["first_failure_at"])
+        else:
+            # The closed incident stays on record for its other services.
+            events = self._new_incident(Detection(AlarmSignal.WATCH, RETURNED, at, details), alerts[0])
+            incident = events[-1].incident
+        # The services that recovered together also return together.
+        for service, resolution in self.state.resolved.items():
+            if resolution.incident_id == closed_id:
+                self.state.resolved[service] = Resolution(incident.id, resolution.at)
+        self.state.open[incident.id] = Group(incident)
+        return self.state.open[incident.id]
 
     # --- Open incidents ---
 
     def _follow(self, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
         """Return an event if an open incident's alerts differ from its parts."""
         if not alerts:
-            return [] if group.follows in self.state.open else [self._close(group, at, self._end_reason(group))]
-        known = {part.service: part for part in group.incident.affected if part.state != "recovered"}
-        current = {alert.service: affected_service(alert) for alert in alerts}
-        if any(_lasting(part) > _lasting(known[service]) for service, part in current.items()):
+            if group.follows in self.state.open:
+                return []
+            return [self._close(group, at, self._end_reason(group))]
+
+        before = {part.service: part for part in group.incident.affected if part.state != "recovered"}
+        after = {alert.service: affected_service(alert) for alert in alerts}
+        if any(_lasting_return(part) > _lasting_return(before[service]) for service, part in after.items()):
             return [self._update(group, alerts, STAYS_DOWN, at, "paged")]
+        # A chronic failure has grown from a ticket into a page.
         if alerts[0].severity == "page" and group.incident.severity != "page":
             return [self._update(group, alerts, alerts[0].reason, at, "paged")]
-        due = {service: (part.scope, part.checks) for service, part in known.items() if part.was_due}
-        if any(name not in current or (current[name].scope, current[name].checks) != due[name] for name in due):
+        if any(part.was_due and _has_moved_or_ended(part, after.get(service)) for service, part in before.items()):
             return [self._update(group, alerts, "changed", at)]
-        if _outline(known.values()) == _outline(current.values()):
-            return []
-        group.incident = self._described(group, alerts)
-        return [IncidentEvent(incident=group.incident, event="updated", at=at, reason="changed")]
-
-    def _described(self, group: Group, alerts: list[Alert]) -> Incident:
-        if not alerts and not group.ended:
-            return group.incident
-        details = self._details(alerts, group.ended)
-        details["first_failure_at"] = min(details["first_failure_at"], group.incident.first_failure_at)
-        return with_details(
-            group.incident, details, "page" if any(alert.severity == "page" for alert in alerts) else "watch"
-        )
+        # Triage and delivery must learn of any other change too, but it is not worth an entry in the timeline.
+        if _outline(before.values()) != _outline(after.values()):
+            group.incident = self._described(group, alerts)
+            return [IncidentEvent(incident=group.incident, event="updated", at=at, reason="changed")]
+        return []
 
     def _update(
         self, group: Group, alerts: list[Alert], reason: str, at: float, name: EventName = "updated"
@@ -260,38 +250,80 @@ class IncidentGroups:
         group.incident = event.incident
         return event
 
+    def _described(self, group: Group, alerts: list[Alert]) -> Incident:
+        """Return a group's incident with the current details of these open alerts, and of its ended ones."""
+        if not alerts and not group.ended:
+            return group.incident
+        details = self._details(alerts, group.ended)
+        details["first_failure_at"] = min(details["first_failure_at"], group.incident.first_failure_at)
+        if any(alert.severity == "page" for alert in alerts):
+            return with_details(group.incident, details, "page")
+        return with_details(group.incident, details)
+
+    def _details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
+        everything = [*alerts, *ended]
+        try:
+            return self._writer.details(alerts, ended)
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            self._triage.faults.handle(f"service {everything[0].service}", error)
+            return plain_details(everything)
+
     # --- Alerts that end ---
 
     def _record_end(self, alert: Alert, at: float) -> list[IncidentEvent]:
-        """Move an alert to its incident's ended ones. One that had no incident is recorded if it was an outage."""
-        if group := self.state.open.get(alert.incident_id or ""):
-            group.ended = [*(old for old in group.ended if old.service != alert.service), alert]
-            status = self._triage.alert(group.incident.id, alert.service)
-            was_announced = status and (status.has_paged or (status.returns and status.is_audible))
-            was_due = alert.kind == "outage" and alert.has_fired
-            if was_due and alert.end_reason == RECOVERED and was_announced:
-                self.state.resolved[alert.service] = (group.incident.id, at)
-            elif was_due:  # a ticket, or a blip that another's page has named, leaves the flapping rule in force
-                self.state.resolved.pop(alert.service, None)
+        """Move an alert to its incident's ended ones. An outage that had no incident gets one that is closed already."""
+        if alert.incident_id in self.state.open:
+            group = self.state.open[alert.incident_id]
+            group.ended = [old for old in group.ended if old.service != alert.service]
+            group.ended.append(alert)
+            self._update_flapping_rule(alert, group.incident.id, at)
             return []
-        if alert.kind != "outage" or (alert.end_reason not in (BLIP, LEARNED_LATE) and not alert.has_fired):
+        if alert.kind != "outage":
             return []
-        reason = BLIP if alert.end_reason == BLIP else LEARNED_LATE
-        signal = AlarmSignal.WATCH if reason == BLIP else AlarmSignal.TICKET
+        if alert.end_reason == BLIP:
+            return [self._record_past_outage(alert, AlarmSignal.WATCH, BLIP, at)]
+        # One that fired and ended within a single batch of results was over before anybody could be paged, too.
+        if alert.end_reason == LEARNED_LATE or alert.has_fired:
+            return [self._record_past_outage(alert, AlarmSignal.TICKET, LEARNED_LATE, at)]
+        return []
+
+    def _update_flapping_rule(self, alert: Alert, incident_id: str, at: float) -> None:
+        """Decide from an alert that has ended whether its service's next outage is a return."""
+        # A ticket, or a blip that another service's page has named, changes nothing.
+        if alert.kind != "outage" or not alert.has_fired:
+            return
+        status = self._triage.alert(incident_id, alert.service)
+        was_announced = status is not None and (status.has_paged or (status.returns > 0 and status.is_firing_unmuted))
+        if was_announced and alert.end_reason == RECOVERED:
+            self.state.resolved[alert.service] = Resolution(incident_id, at)
+        else:
+            # Nobody heard of this outage, or somebody resolved it by hand. The next one pages as a first.
+            self.state.resolved.pop(alert.service, None)
+
+    def _record_past_outage(self, alert: Alert, signal: AlarmSignal, reason: str, at: float) -> IncidentEvent:
+        # The id needs the service, because several services may have the same scope, such as a shared address.
         key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
         opened = open_incident(Detection(signal, reason, alert.started_at, self._details([], [alert]), key=key))
         event = close_incident(opened[-1].incident, alert.ended_at or at, reason)
-        self.state.closed[event.incident.id], alert.incident_id = event.incident, event.incident.id
-        return [event]
+        self.state.closed[event.incident.id] = event.incident
+        alert.incident_id = event.incident.id
+        return event
 
     def _end_reason(self, group: Group) -> str:
-        reasons = [alert.end_reason for alert in group.ended if alert.end_reason not in RECOVERY_REASONS]
+        """Return why an incident closes. It counts as recovered only if all of its services have."""
+        for alert in reversed(group.ended):
+            if alert.end_reason not in RECOVERY_REASONS:
+                return alert.end_reason
         followed = self.state.closed.get(group.follows)
-        return reasons[-1] if reasons else (followed and followed.closed_reason) or RECOVERED
+        if followed and followed.closed_reason:
+            return followed.closed_reason
+        return RECOVERED
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
         """Close an incident that has no alert of its own, for an operator."""
-        return [self._close(self.state.open[incident_id], at, reason)] if incident_id in self.state.open else []
+        if incident_id not in self.state.open:
+            return []
+        return [self._close(self.state.open[incident_id], at, reason)]
 
     def _close(self, group: Group, at: float, reason: str) -> IncidentEvent:
         event = close_incident(self._described(group, []), at, reason)
@@ -299,72 +331,69 @@ class IncidentGroups:
         self.state.closed[event.incident.id] = event.incident
         return event
 
+    # --- False alarms of a centre that had lost its own network ---
+
     def retract_open(
         self, cut_off: CutOff, false_alerts: Iterable[Alert], alerts: Iterable[Alert], at: float
     ) -> list[IncidentEvent]:
         """Take the alerts of a cut-off out of the open incidents. One that has no other ``alerts`` is a false alarm."""
-        events, removed, members = [], _by_incident(false_alerts), _by_incident(alerts)
+        false_members = by_incident(false_alerts)
+        real_members = by_incident(alerts)
+        events = []
         for name, group in list(self.state.open.items()):
-            false = [*removed.get(name, ()), *(alert for alert in group.ended if alert.began_in(cut_off))]
+            false = false_members.get(name, []) + [alert for alert in group.ended if alert.began_in(cut_off)]
+            if not false:
+                continue
             for alert in false:
                 self.state.resolved.pop(alert.service, None)
             group.ended = [alert for alert in group.ended if not alert.began_in(cut_off)]
             group.ended += [earlier_outage(alert) for alert in false if alert.earlier]
-            if false and name in members:
-                events.append(self._update(group, members[name], "changed", at))
-            elif false and not group.ended:
+            if name in real_members:
+                events.append(self._update(group, real_members[name], "changed", at))
+            elif not group.ended:
                 group.incident = as_false_alarm(group.incident, cut_off)
                 events.append(self._close(group, at, CENTRE_CUT_OFF))
         return events
 
     def retract_closed(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
         """Correct the incidents that closed before a cut-off was known."""
-        events = [event for old in self.state.closed.values() if (event := without_false_parts(old, cut_off, at))]
-        self.state.closed |= {event.incident.id: event.incident for event in events}
+        events = []
+        for name, incident in self.state.closed.items():
+            if event := without_false_parts(incident, cut_off, at):
+                self.state.closed[name] = event.incident
+                events.append(event)
+        # A real outage after a false alarm is no return.
         corrected = {event.incident.id for event in events}
-        self.state.resolved = {name: end for name, end in self.state.resolved.items() if end[0] not in corrected}
+        resolved = self.state.resolved
+        self.state.resolved = {name: each for name, each in resolved.items() if each.incident_id not in corrected}
         return events
+
+    # --- Upgrades ---
 
     def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
         """Take over an open incident from an older snapshot without announcing anything, and return it."""
         adopted = replace(
             incident,
+            source=Source.CHECKS,
             services=tuple(alert.service for alert in alerts),
-            affected=tuple(map(self._writer.part_of, alerts)),
+            affected=tuple(self._writer.part_of(alert) for alert in alerts),
         )
-        own = [alert for alert in alerts if alert.incident_id is None]
-        group = self.state.open[incident.id] = Group(adopted)
+        group = Group(adopted)
+        self.state.open[incident.id] = group
         for alert in alerts:
-            if other := self.state.open.get(alert.incident_id or ""):
-                group.follows = other.incident.id
-        _add_members(group, own, {})
+            if alert.incident_id in self.state.open:
+                group.follows = alert.incident_id
+        group.add([alert for alert in alerts if alert.incident_id is None], {})
         return adopted
 
 
-def _by_incident(alerts: Iterable[Alert]) -> dict[str, list[Alert]]:
-    members: dict[str, list[Alert]] = {}
-    for alert in alerts:
-        if alert.incident_id is not None:
-            members.setdefault(alert.incident_id, []).append(alert)
-    return members
-
-
-def _add_members(group: Group, alerts: list[Alert], members: dict[str, list[Alert]]) -> list[Alert]:
-    """Assign alerts to a group, and return all of its open alerts."""
-    ended = {alert.service: alert for alert in group.ended}
-    for alert in alerts:
-        alert.incident_id = group.incident.id
-        if previous := ended.pop(alert.service, None):
-            alert.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or alert.started_at)]
-            alert.earlier_downtime = previous.downtime_seconds(alert.started_at)
-            alert.counts.planned_failures += previous.counts.planned_failures  # the incident's cost includes both
-    group.ended = list(ended.values())
-    members.setdefault(group.incident.id, []).extend(alerts)
-    return members[group.incident.id]
-
-
-def _lasting(part: AffectedService) -> int:
+def _lasting_return(part: AffectedService) -> int:
+    """Return the number of a service's latest return that has lasted, or 0 if none has."""
     return part.returns.lasting if part.returns else 0
+
+
+def _has_moved_or_ended(before: AffectedService, after: AffectedService | None) -> bool:
+    return after is None or after.scope != before.scope or after.checks != before.checks
 
 
 def _outline(parts: Iterable[AffectedService]) -> dict[str, object]:

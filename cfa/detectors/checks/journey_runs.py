@@ -20,10 +20,14 @@ class JourneyRuns:
 
     def record(self, check: str, location: str, observations: Iterable[Observation], now: float) -> None:
         """Keep the newest of the observations that have steps. A spool may deliver older ones later."""
-        for observation in observations if check in self._checks else ():
-            text, at = (observation.attributes or {}).get(STEPS), min(observation.at, now)
-            if text and (check not in self._latest or at >= self._latest[check].at):
-                self._latest[check] = JourneyRun(at=at, location=location, steps=decode_steps(text))
+        if check not in self._checks:
+            return
+        for observation in observations:
+            steps = (observation.attributes or {}).get(STEPS)
+            at = min(observation.at, now)
+            is_newest = check not in self._latest or at >= self._latest[check].at
+            if steps and is_newest:
+                self._latest[check] = JourneyRun(at=at, location=location, steps=decode_steps(steps))
 
     def latest(self, check: str) -> JourneyRun | None:
         """Return the check's latest run, if it is a journey."""

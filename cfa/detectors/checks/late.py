@@ -10,12 +10,15 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.detectors.checks.alert import BLIP, Alert, AlertCounts, Failure, TargetKey
+from cfa.detectors.checks.alert import BLIP, NO_ADDRESS, Alert, AlertCounts, Failure, TargetKey
+from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.results import ServiceResults
-from cfa.detectors.checks.target import Target, Timing, locations_needed
+from cfa.detectors.checks.target import Target, locations_needed, nth_latest
+from cfa.detectors.checks.vote import Timing, Vote
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.statistics.spans import Stretch
-from fivenines_core.wire.incident import LEARNED_LATE
+from fivenines_core.wire.incident import LEARNED_LATE, Span
+from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import CutOff
 
 WAIT_SECONDS = 60.0
@@ -23,122 +26,131 @@ WAIT_SECONDS = 60.0
 MAX_RUNS = 500
 HINDSIGHT_SECONDS = 600.0
 """For this long, late results that a known outage covers are kept, because that one may prove to be a false alarm."""
+NOT_YET = inf
+"""The end of a run or an outage that is not known to have ended."""
 
 
 class FailureRun(msgspec.Struct):
-    """One location's consecutive failures of a target, from ``since`` to ``until``.
-
-    The run ends at ``up_at``, with a success of ``up_host`` if that is set.
-    """
+    """One location's consecutive failures of a target."""
 
     target: TargetKey
     location: str
-    since: float
-    until: float
-    up_at: float = inf
+    since: Timestamp
+    """The start of its first failed probe."""
+    until: Timestamp
+    """The start of its last failed probe."""
+    up_at: Timestamp = NOT_YET
+    """Its end."""
     up_host: str = ""
+    """The host whose success ended it. Empty if the results merely stopped."""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
 
 
 class LateOutage(NamedTuple):
-    """Enough locations failed from ``started_at``, at least until ``proven_until``. ``ended_at`` may be infinite."""
+    """A time in which enough locations failed: from ``started_at``, and at least until ``proven_until``."""
 
     started_at: float
     proven_until: float
     ended_at: float
     runs: tuple[FailureRun, ...]
 
+    @property
+    def has_ended(self) -> bool:
+        """True if enough of its runs have ended."""
+        return self.ended_at != NOT_YET
+
     def is_blip(self, votes: ServiceVotes, now: float) -> bool:
         """Return whether it was too short for a page."""
         return self.proven_until - self.started_at < votes.page_after(now)
 
-    def is_known(self, votes: ServiceVotes, alert: Alert | None, now: float) -> bool:
+    def is_known(self, votes: ServiceVotes, open_alert: Alert | None, now: float) -> bool:
         """Return whether the open alert or a recorded outage covers it."""
-        if self.ended_at == inf:
-            return alert is not None
-        return (
-            (alert is not None and alert.started_at < self.ended_at)
-            or votes.history.was_announced(self.started_at, self.ended_at)
-            or (self.is_blip(votes, now) and self.started_at < votes.history.recorded_until)
+        if open_alert is not None and open_alert.started_at < self.ended_at:
+            return True
+        if not self.has_ended:
+            return False
+        if votes.history.was_announced(self.started_at, self.ended_at):
+            return True
+        # A recorded blip covers only a blip. A longer outage at the same time has yet to be announced.
+        return self.is_blip(votes, now) and self.started_at < votes.history.recorded_until
+
+    def merged_with(self, later: "LateOutage") -> "LateOutage":
+        """Return one outage for it and a later one that overlaps it."""
+        further_runs = (run for run in later.runs if run not in self.runs)
+        return LateOutage(
+            started_at=self.started_at,
+            proven_until=max(self.proven_until, later.proven_until),
+            ended_at=max(self.ended_at, later.ended_at),
+            runs=(*self.runs, *further_runs),
         )
 
-    def as_alert(self, votes: ServiceVotes, end_reason: str) -> Alert:
-        """Return the outage as an alert that has ended."""
-        alert = Alert(service=votes.service.name, kind="outage", started_at=self.started_at, is_failing=False)
+    def as_alert(self, votes: ServiceVotes, now: float) -> Alert:
+        """Return it as an alert that has ended. If it has not, the alert covers the part that is proven."""
+        ended_at = self.ended_at if self.has_ended else self.proven_until
+        alert = Alert(
+            service=votes.service.name,
+            kind="outage",
+            started_at=self.started_at,
+            is_failing=False,
+            ended_at=ended_at,
+            end_reason=BLIP if self.is_blip(votes, now) else LEARNED_LATE,
+        )
         for run in self.runs:
             votes.add_target(alert, run.target)
-        share = max(self._share(check, votes.results) for check, _ in alert.targets)
-        alert.downtime.add(Stretch(float(round(self.started_at)), self.ended_at, share))
-        alert.ended_at, alert.end_reason = self.ended_at, end_reason
-        for run in self.runs:
             alert.counts.add_failures_of(run.counts)
             if run.up_host:
                 alert.counts.add_successes(1, run.up_host)
+        share = max(self._share(key.check, votes.results) for key in alert.targets)
+        alert.downtime.add(Stretch(whole_second(self.started_at), ended_at, share))
         return alert
 
     def _share(self, check: str, results: ServiceResults) -> float:
         """Return the share of a check's addresses that failed."""
-        failed = {run.target[1] for run in self.runs if run.target[0] == check}
-        return 1.0 if "" in failed else len(failed) / len(results.checks[check].targets.keys() - {""})
+        failed = {run.target.address for run in self.runs if run.target.check == check}
+        if NO_ADDRESS in failed:
+            return 1.0
+        addresses = results.checks[check].targets.keys() - {NO_ADDRESS}
+        return len(failed) / len(addresses)
 
 
 class LateResults(msgspec.Struct):
-    """The runs of one service that still wait for a vote. The latest late failure arrived at ``arrived_at``."""
+    """The runs of one service that still wait for a vote."""
 
     runs: list[FailureRun] = []
-    arrived_at: float = 0.0
-    recorded: list[tuple[float, float]] = []
+    arrived_at: Timestamp = NEVER
+    """When the latest late failure arrived."""
+    recorded: list[Span] = []
+    """The known outages whose downtime has been completed from these runs."""
+
+    # --- Collecting runs ---
 
     def add_failure(self, failure: Failure, results: ServiceResults, now: float, *, is_late: bool) -> None:
         """Add a failure that ``results`` has recorded to its run. Only a late one starts a run."""
-        at, target = failure.example.at, results.get(failure.target)
+        at = failure.example.at
         run = self._latest(failure.target, failure.location)
-        if run and run.up_at == inf and at - run.until > results.timing(failure.target[0]).unknown_seconds:
-            run.up_at = run.until  # unwatched time is not downtime
+        # A gap in the results ends a run, because unwatched time is not downtime.
+        if run and run.up_at == NOT_YET and at - run.until > results.timing(failure.target.check).unknown_seconds:
+            run.up_at = run.until
         if run is None or at >= run.up_at:
+            target = results.get(failure.target)
             if not is_late or target is None or len(self.runs) >= MAX_RUNS:
                 return
-            vote = target.votes[failure.location]
-            since, up_at = (vote.failing_since, inf) if vote.good_at < at else (at, vote.good_at)
-            run = FailureRun(failure.target, failure.location, min(since, at), at, up_at)
+            run = _new_run(failure, target.votes[failure.location])
             self.runs.append(run)
         run.until = max(run.until, at)
         run.counts.add_failure(failure)
-        self.arrived_at = now if is_late else self.arrived_at
+        if is_late:
+            self.arrived_at = now
 
     def add_success(self, key: TargetKey, location: str, host: str, second: float, timing: Timing) -> None:
         """End a location's run of failures."""
         run = self._latest(key, location)
         if run and run.until < second < run.up_at:
-            run.up_at, run.up_host = min(second, run.until + timing.unknown_seconds), host
+            run.up_at = min(second, run.until + timing.unknown_seconds)
+            run.up_host = host
 
     def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
         return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)
-
-    def is_complete(self, results: ServiceResults, now: float) -> bool:
-        """Return whether all runs have ended and every location has reported up to then, or the wait is over."""
-        return now - self.arrived_at > WAIT_SECONDS or all(
-            vote.last_at >= run.up_at
-            for run in self.runs
-            if (target := results.get(run.target))
-            for vote in target.votes.values()
-        )
-
-    def settle(self, votes: ServiceVotes, alert: Alert | None, now: float) -> Iterator[Alert]:
-        """Yield the finished outages that are not known yet, and keep only the runs that may still matter."""
-        kept: list[FailureRun] = []
-        for outage in self.outages(votes.results, votes.service.quorum):
-            is_known = outage.is_known(votes, alert, now)
-            reason, span = BLIP if outage.is_blip(votes, now) else LEARNED_LATE, (outage.started_at, outage.ended_at)
-            if is_known and span not in self.recorded:  # the live results may have shown only a part of it
-                self.recorded.append(span)
-                seen = outage if outage.ended_at < inf else outage._replace(ended_at=outage.proven_until)
-                votes.late_downtime.append(seen.as_alert(votes, reason))
-            if not is_known and outage.ended_at < inf:
-                yield outage.as_alert(votes, reason)
-            elif not is_known or now - self.arrived_at < HINDSIGHT_SECONDS:
-                kept += [run for run in outage.runs if run not in kept]
-        self.runs = kept
 
     def retract(self, locations: Container[str], cut_off: CutOff) -> None:
         """Forget the runs that began at these locations while they were cut off."""
@@ -146,42 +158,99 @@ class LateResults(msgspec.Struct):
             run for run in self.runs if not (run.location in locations and cut_off.since <= run.since < cut_off.until)
         ]
 
+    # --- Voting ---
+
+    def is_complete(self, results: ServiceResults, now: float) -> bool:
+        """Return whether all runs have ended and every location has reported up to then, or the wait is over."""
+        if now - self.arrived_at > WAIT_SECONDS:
+            return True
+        for run in self.runs:
+            target = results.get(run.target)
+            if target and any(vote.last_at < run.up_at for vote in target.votes.values()):
+                return False
+        return True
+
+    def settle(self, votes: ServiceVotes, open_alert: Alert | None, now: float) -> Iterator[Alert]:
+        """Yield the finished outages that are not known yet, and keep only the runs that may still matter."""
+        kept: list[FailureRun] = []
+        for outage in self.outages(votes.results, votes.service.quorum):
+            if outage.is_known(votes, open_alert, now):
+                self._complete_downtime(outage, votes, now)
+                may_still_matter = now - self.arrived_at < HINDSIGHT_SECONDS
+            elif outage.has_ended:
+                yield outage.as_alert(votes, now)
+                may_still_matter = False
+            else:
+                may_still_matter = True
+            if may_still_matter:
+                kept += [run for run in outage.runs if run not in kept]
+        self.runs = kept
+
+    def _complete_downtime(self, outage: LateOutage, votes: ServiceVotes, now: float) -> None:
+        """Hand over a known outage's downtime, once. The results that came on time may have shown only a part of it."""
+        span = (outage.started_at, outage.ended_at)
+        if span not in self.recorded:
+            self.recorded.append(span)
+            votes.late_downtime.append(outage.as_alert(votes, now))
+
     def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
         """Return the outages in order. Those of several targets that overlap are one."""
         found: list[LateOutage] = []
         for key in dict.fromkeys(run.target for run in self.runs):
             if target := results.get(key):
-                runs = [run for run in self.runs if run.target == key and run.location in target.votes]
-                found += _vote([*runs, *_punctual_runs(key, target, runs)], target, quorum)
+                late_runs = [run for run in self.runs if run.target == key and run.location in target.votes]
+                found += _vote([*late_runs, *_punctual_runs(key, target, late_runs)], target, quorum)
+
         merged: list[LateOutage] = []
         for outage in sorted(found, key=lambda each: each.started_at):
             if merged and outage.started_at <= merged[-1].ended_at:
-                old = merged.pop()
-                runs = [*old.runs, *(run for run in outage.runs if run not in old.runs)]
-                proven_until, ended_at = max(old.proven_until, outage.proven_until), max(old.ended_at, outage.ended_at)
-                merged.append(LateOutage(old.started_at, proven_until, ended_at, tuple(runs)))
+                merged[-1] = merged[-1].merged_with(outage)
             else:
                 merged.append(outage)
-        return [each for each in merged if any(run.counts.failures for run in each.runs)]
+        # Only late runs have counts. An outage without any was seen on time, and the usual rule has dealt with it.
+        return [outage for outage in merged if any(run.counts.failures for run in outage.runs)]
 
 
-def _punctual_runs(key: TargetKey, target: Target, late: Sequence[FailureRun]) -> Iterator[FailureRun]:
-    """Yield the latest run of each location whose results arrived on time. A gap in its results ends it."""
+def _new_run(failure: Failure, vote: Vote) -> FailureRun:
+    """Return the run that a late failure starts, given its location's vote."""
+    at = failure.example.at
+    # A timeout is reported after the successes that followed it, so its run may be over already.
+    if vote.good_at >= at:
+        return FailureRun(failure.target, failure.location, since=at, until=at, up_at=vote.good_at)
+    # Earlier failures of the run may have arrived on time.
+    return FailureRun(failure.target, failure.location, since=min(vote.failing_since, at), until=at)
+
+
+def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[FailureRun]) -> Iterator[FailureRun]:
+    """Yield the latest run of each location whose results arrived on time."""
+    late_locations = {run.location for run in late_runs}
     for location, vote in target.votes.items():
-        if vote.failed_at and all(run.location != location for run in late):
-            up_at = vote.failed_at if vote.resumed_at > vote.failed_at else vote.up_since if vote.is_up else inf
-            yield FailureRun(key, location, vote.failing_since, vote.failed_at, up_at)
+        if vote.failed_at == NEVER or location in late_locations:
+            continue
+        if vote.resumed_at > vote.failed_at:  # a gap in its results has ended it
+            up_at = vote.failed_at
+        elif vote.is_up:
+            up_at = vote.up_since
+        else:
+            up_at = NOT_YET
+        yield FailureRun(key, location, since=vote.failing_since, until=vote.failed_at, up_at=up_at)
 
 
 def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:
     """Yield an outage for each start of a run at which enough of the locations that were probing then failed."""
     for start in sorted({run.since for run in runs}):
         down = tuple(run for run in runs if run.since <= start < run.up_at)
-        probing = {
-            name
-            for name, vote in target.votes.items()
-            if vote.resumed_at <= start <= vote.last_at or start < vote.paused_at
-        }
-        needed = locations_needed(len(probing | {run.location for run in down}), quorum)
-        if len(down) >= needed and (proven_until := sorted(run.until for run in down)[-needed]) > start:
-            yield LateOutage(start, proven_until, sorted(run.up_at for run in down)[-needed], down)
+        probing = {location for location, vote in target.votes.items() if _was_probing(vote, start)}
+        voters = probing | {run.location for run in down}
+        needed = locations_needed(len(voters), quorum)
+        if len(down) < needed:
+            continue
+        proven_until = nth_latest((run.until for run in down), needed)
+        # As with results that are on time, one failure of each location proves no outage.
+        if proven_until > start:
+            yield LateOutage(start, proven_until, nth_latest((run.up_at for run in down), needed), down)
+
+
+def _was_probing(vote: Vote, at: float) -> bool:
+    """Return whether a location had results at this time: since its latest gap, or before it."""
+    return vote.resumed_at <= at <= vote.last_at or at < vote.paused_at

@@ -8,6 +8,7 @@ import msgspec
 
 from cfa.detectors.checks.alert import RECOVERED, Alert, Signal, TargetKey
 from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.vote import Timing, Vote
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.removal import NO_LONGER_WATCHED
 
@@ -21,48 +22,71 @@ class LocationRule(msgspec.Struct, array_like=True):
 
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
         """Apply the votes on a target, which have just been counted."""
+        # Unless the service is known to work elsewhere, the failure is an outage, or may yet become one.
         if target.is_down or target.up_since is None:
             return
-        timing, is_living = votes.results.timing(key[0]), votes.environment.attendance.is_host_living
-        failing = [(name, host) for name, vote in target.votes.items() for host in vote.members if host.is_down]
-        for location, host in failing:
-            since = max(host.failing_since, target.down_until, votes.history.counted_from)
-            if host.failed_at <= since or not votes.is_current(key[0], host.failed_at, now):
-                continue
-            alert = self.alerts[location] = self.alerts.get(location) or votes.new_alert("location", since, location)
-            votes.add_target(alert, key)
-            alert.signal(Signal.DOWN)
-            is_due = not alert.has_fired and host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.page_after(now))
-            if is_due and _has_succeeded(target, max(since, now - timing.overdue_seconds)):
-                if target.votes[location].outvotes(host, timing, is_living):
-                    alert.note = f"host {host.host} fails, but another host in {location} succeeds"
-                votes.fire(alert, "minority_of_locations")
+        for location, vote in target.votes.items():
+            for host in vote.host_votes:
+                if host.is_down:
+                    self._follow_host(votes, key, target, location, host, now=now)
+
+    def _follow_host(
+        self, votes: ServiceVotes, key: TargetKey, target: Target, location: str, host: Vote, *, now: float
+    ) -> None:
+        # Its failures during an outage, or before an operator resolved its ticket, do not count.
+        since = max(host.failing_since, target.down_until, votes.history.counted_from)
+        if host.failed_at <= since or not votes.is_current(key.check, host.failed_at, now):
+            return
+        if location not in self.alerts:
+            self.alerts[location] = votes.new_alert("location", since, location)
+        alert = self.alerts[location]
+        votes.add_target(alert, key)
+        alert.signal(Signal.DOWN)
+
+        has_lasted = host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.page_after(now))
+        if alert.has_fired or not has_lasted:
+            return
+        # After a gap, the others' failures may still be in their spools. Only a recent success shows that they work.
+        timing = votes.results.timing(key.check)
+        if not _has_succeeded(target, since=max(since, now - timing.overdue_seconds)):
+            return
+        if target.votes[location].outvotes(host, timing, votes.environment.attendance.is_host_living):
+            alert.note = f"host {host.host} fails, but another host in {location} succeeds"
+        votes.fire(alert, "minority_of_locations")
 
     def evaluate(self, votes: ServiceVotes, now: float) -> list[Alert]:
         """End the alerts that are over, and return them."""
-        return [self.alerts.pop(name) for name, alert in list(self.alerts.items()) if _end_if_over(votes, alert, now)]
+        ended = []
+        for location, alert in list(self.alerts.items()):
+            _end_if_over(votes, alert, now)
+            if alert.ended_at is not None:
+                del self.alerts[location]
+                ended.append(alert)
+        return ended
 
 
 def _has_succeeded(target: Target, since: float) -> bool:
-    """Return whether a location has succeeded meanwhile. After a gap, the others' failures may still be spooled."""
     return any(vote.is_up and vote.good_at >= since for vote in target.votes.values())
 
 
-def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> bool:
+def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> None:
     targets = votes.targets(alert.targets)
-    hosts = [
-        (host, votes.results.timing(check))
-        for (check, _), target in targets.items()
-        if (vote := target.votes.get(alert.location))
-        for host in vote.members
-    ]
-    alert.is_failing = not all(host.is_up for host, _ in hosts)
-    up_since = max((host.up_since for host, _ in hosts), default=now)
+    hosts: list[tuple[Vote, Timing]] = []
+    for key, target in targets.items():
+        if vote := target.votes.get(alert.location):
+            hosts += [(host, votes.results.timing(key.check)) for host in vote.host_votes]
     if not hosts:
         alert.close(NO_LONGER_WATCHED, now)
-    elif not alert.has_fired:
-        if not alert.is_failing or any(target.is_down for target in targets.values()):
-            alert.end(Signal.UP, up_since, RECOVERED)
-    elif all(host.is_confirmed_up(timing, now, alert.location, votes.environment.attendance) for host, timing in hosts):
-        alert.end(Signal.RECOVERED, up_since, RECOVERED)
-    return alert.ended_at is not None
+        return
+
+    alert.is_failing = not all(host.is_up for host, _ in hosts)
+    up_since = max(host.up_since for host, _ in hosts)
+    if alert.has_fired:
+        attendance = votes.environment.attendance
+        if all(host.is_confirmed_up(timing, now, alert.location, attendance) for host, timing in hosts):
+            alert.end(Signal.RECOVERED, up_since, RECOVERED)
+        return
+    # Nobody has been told yet. If the other locations now fail too, this one was merely the first to see an outage.
+    has_become_outage = any(target.is_down for target in targets.values())
+    if has_become_outage or not alert.is_failing:
+        alert.end(Signal.UP, up_since, RECOVERED)

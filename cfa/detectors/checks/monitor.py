@@ -8,7 +8,7 @@ failures, or good results at the check's other addresses once its own has left D
 
 import msgspec
 
-from cfa.detectors.checks.alert import RECOVERED, Alert, Failure, TargetKey
+from cfa.detectors.checks.alert import NO_ADDRESS, RECOVERED, Alert, Failure, TargetKey
 from cfa.detectors.checks.chronic import ChronicRule
 from cfa.detectors.checks.late import LateResults
 from cfa.detectors.checks.location import LocationRule
@@ -32,15 +32,17 @@ class MonitorState(msgspec.Struct, array_like=True):
 
 
 class ServiceMonitor:
-    """The votes and alerts of one service. Alerts that have ended collect in ``ended`` until the caller takes them."""
+    """The votes and alerts of one service. Alerts that have ended are kept until the detector takes them."""
 
-    __slots__ = ("_chronic", "_location", "_outage", "ended", "results", "votes")
+    __slots__ = ("_chronic", "_ended", "_location", "_outage", "results", "votes")
 
     def __init__(self, service: MonitoredService, environment: Environment, state: MonitorState) -> None:
         self.votes = ServiceVotes(service, environment, state.votes)
         self.results = self.votes.results
-        self._outage, self._location, self._chronic = state.outage, state.location, state.chronic
-        self.ended: list[Alert] = []
+        self._outage = state.outage
+        self._location = state.location
+        self._chronic = state.chronic
+        self._ended: list[Alert] = []
 
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
@@ -54,78 +56,122 @@ class ServiceMonitor:
     @property
     def is_quiet(self) -> bool:
         """True if nothing can change until the next failure."""
-        is_open = self._location.alerts or self._chronic.alert or self._chronic.isolated
-        return not (self.votes.suspects or is_open) and self._outage.is_quiet
+        if self.votes.suspects or self._location.alerts or self._chronic.alert or self._chronic.isolated:
+            return False
+        return self._outage.is_quiet
 
     @property
     def has_news(self) -> bool:
         """True if an alert has ended, or fires and has no incident yet."""
-        return bool(self.ended) or any(alert.has_fired and alert.incident_id is None for alert in self.alerts)
+        return bool(self._ended) or any(alert.has_fired and alert.incident_id is None for alert in self.alerts)
+
+    def take_ended(self) -> list[Alert]:
+        """Return the alerts that have ended since the last call."""
+        ended = self._ended
+        self._ended = []
+        return ended
+
+    def take_late_downtime(self) -> list[Alert]:
+        """Return the known outages that late results have shown more of since the last call. They need no message."""
+        late = self.votes.late_downtime
+        self.votes.late_downtime = []
+        return late
 
     def status(self, at: float) -> ServiceStatus:
         """Return the service's state for display."""
         return status_of(self.votes, self._outage.alert, at)
+
+    # --- Results ---
 
     def record_successes(
         self, subject: Subject, host: str, second: float, count: int, *, is_planned: bool, now: float
     ) -> None:
         """Apply successes whose probes started in this whole second, and that arrived at ``now``."""
         self.results.record_successes(subject, host, second, count)
+        # While a failure waits to be counted, the successes after it must not count as having come before it.
         if is_planned and self._chronic.isolated is None:
             self._chronic.test.successes += count
         if self.is_quiet:
             return
-        outage, suspects = self._outage, self.votes.suspects
-        if recent := outage.recent_results.get(subject.location):
-            recent.add(second, count, 0)
-        is_suspect = (subject.check, subject.address or "") in suspects
+
+        if recent := self._outage.recent_results.get(subject.location):
+            recent.add(second, successes=count)
+        key = TargetKey.of(subject)
         for alert in self.alerts:
-            if (is_suspect or alert.kind == "chronic") and alert.location in ("", subject.location):
+            # A chronic alert is about the whole service. The others are not diluted by its healthy checks.
+            concerns_target = key in self.votes.suspects or alert.kind == "chronic"
+            concerns_location = alert.kind != "location" or alert.location == subject.location
+            if concerns_target and concerns_location:
                 alert.counts.add_successes(count, host)
-        for key in dict.fromkeys(((subject.check, subject.address or ""), (subject.check, ""))):
-            if key in suspects and (outage.alert or not suspects[key].is_up_with(subject.location, second)):
-                self._count_votes(key, now)
-            if outage.late:
-                outage.late.add_success(key, subject.location, host, second, self.results.timing(subject.check))
+
+        self._follow_success(key, subject.location, host, second, now)
+        # A result at an address also shows that the DNS lookup works.
+        if key.address != NO_ADDRESS:
+            self._follow_success(TargetKey(key.check, NO_ADDRESS), subject.location, host, second, now)
+
+    def _follow_success(self, key: TargetKey, location: str, host: str, second: float, now: float) -> None:
+        suspect = self.votes.suspects.get(key)
+        # Counting takes time. Without an outage, a success that only repeats its location's vote changes nothing.
+        if suspect and (self._outage.alert or not suspect.is_up_with(location, second)):
+            self._count_votes(key, now)
+        if late := self._outage.late:
+            late.add_success(key, location, host, second, self.results.timing(key.check))
 
     def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
-        votes, outage, at = self.votes, self._outage, failure.example.at
+        votes = self.votes
+        outage = self._outage
+        at = failure.example.at
         if votes.environment.is_removed(subject.check, at):
             return
         effect = votes.record_failure(subject, failure)
+
+        # A failure that another host of its location contradicts says nothing about the service.
+        is_outvoted = effect == "outvoted"
         for alert in self.alerts:
-            if alert.location == subject.location or not (alert.location or effect == "outvoted"):
+            is_about_service = alert.kind != "location"
+            if alert.location == subject.location or (is_about_service and not is_outvoted):
                 alert.counts.add_failure(failure)
-        if effect == "outvoted":
+        if is_outvoted:
             self._count_votes(failure.target, now)
             return
-        if (is_late := votes.was_spooled(subject.check, at, now)) or outage.late:
-            outage.late = outage.late or LateResults()
+
+        is_late = votes.was_spooled(subject.check, at, now)
+        if is_late and outage.late is None:
+            outage.late = LateResults()
+        if outage.late:
             outage.late.add_failure(failure, self.results, now, is_late=is_late)
+
         # In the rules for rates, one outage in several spools would look like many separate failures.
         is_live = votes.is_current(subject.check, at, now) and at >= votes.environment.attendance.watched_since
-        if is_live and effect == "starts_run" and failure.is_planned and outage.alert is None:
+        follows_success = effect == "starts_run"
+        if is_live and follows_success and failure.is_planned and outage.alert is None:
             self._chronic.record_first_failure(votes, failure)
         target = self._count_votes(failure.target, now)
         if is_live:
             outage.check_partial_failure(votes, failure, target, now)
+
         if outage.alert:
             self._chronic.isolated = None
-        elif self._chronic.alert and effect == "starts_run":
+        elif self._chronic.alert and follows_success:
             votes.sample(self._chronic.alert, [failure])
+
+    # --- Time ---
 
     def evaluate(self, now: float) -> None:
         """Apply the passing of time: votes lapse, and recoveries last."""
         votes = self.votes
-        for key in [*votes.suspects, *(key for alert in self.alerts for key in alert.targets)]:
+        for key in [*votes.suspects, *self._failing_targets()]:
             self._forget_if_gone(key, now)
         for key in list(votes.suspects):
             self._count_votes(key, now)
         self._follow_outage(self._outage.evaluate(votes, now))
-        self.ended += self._location.evaluate(votes, now)
-        self.ended += self._chronic.evaluate(votes, now)
-        votes.clear_suspects({key for alert in self.alerts for key in alert.targets}, now)
+        self._ended += self._location.evaluate(votes, now)
+        self._ended += self._chronic.evaluate(votes, now)
+        votes.clear_suspects(keep=set(self._failing_targets()), now=now)
+
+    def _failing_targets(self) -> list[TargetKey]:
+        return [key for alert in self.alerts for key in alert.targets]
 
     def _count_votes(self, key: TargetKey, now: float) -> Target:
         target = self.votes.count(key, now)
@@ -140,7 +186,9 @@ class ServiceMonitor:
         for outage in ended:
             if not outage.has_fired:
                 self._chronic.apply_burn_rates(self.votes, outage.targets[0])
-        self.ended += ended
+        self._ended += ended
+
+    # --- Ends without a good result ---
 
     def prune(self, now: float) -> None:
         """Forget the targets that are no longer probed, healthy ones included."""
@@ -149,17 +197,26 @@ class ServiceMonitor:
 
     def _forget_if_gone(self, key: TargetKey, now: float) -> None:
         """Forget a target that was removed, or whose address has retired, and end the alerts that had no other."""
-        if (target := self.results.get(key)) is None:
+        target = self.results.get(key)
+        if target is None:
             return
         self.votes.forget_old_locations(key, target, now)
-        removed_at = self.votes.removed_since(key[0], target.last_at, now)
-        if removed_at or self.results.is_retired(key, now):
-            self.votes.drop(key)
-            for alert in [alert for alert in self.alerts if key in alert.targets]:
-                alert.targets.remove(key)
-                if not alert.targets:
-                    ended_at = max(removed_at, alert.counts.last_failure_at) if removed_at else now
-                    self.close(alert, NO_LONGER_WATCHED if removed_at else RECOVERED, ended_at)
+        removed_at = self.votes.removed_since(key.check, target.last_at, now)
+        if removed_at is None and not self.results.is_retired(key, now):
+            return
+
+        self.votes.drop(key)
+        for alert in self.alerts:
+            if key not in alert.targets:
+                continue
+            alert.targets.remove(key)
+            if alert.targets:
+                continue
+            if removed_at is None:
+                # The check works at the addresses that have replaced this one.
+                self.close(alert, RECOVERED, now)
+            else:
+                self.close(alert, NO_LONGER_WATCHED, max(removed_at, alert.counts.last_failure_at))
 
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
@@ -167,21 +224,26 @@ class ServiceMonitor:
         self._remove(alert)
         if alert.kind != "chronic" and self._outage.alert is None:
             self.votes.history.restart(now)
-        self.ended.append(alert)
+        self._ended.append(alert)
 
     def retract(self, cut_off: CutOff) -> list[Alert]:
         """Forget the failures of a centre that was cut off, and remove and return the alerts that began with them."""
-        false_alerts, outage = [alert for alert in self.alerts if alert.began_in(cut_off)], self._outage
+        false_alerts = [alert for alert in self.alerts if alert.began_in(cut_off)]
         for alert in false_alerts:
             self._remove(alert)
-        if sum(target.retract(cut_off) for _, target in self.results.targets()) or false_alerts:
-            locations = self.votes.forget_failures(cut_off)
-            outage.recent_results = {
-                name: each for name, each in outage.recent_results.items() if name not in locations
-            }
-            if outage.late:
-                outage.late.retract(locations, cut_off)
-            self._chronic.isolated = None
+        had_false_failures = bool(false_alerts)
+        for _, target in self.results.targets():
+            if target.retract(cut_off):
+                had_false_failures = True
+        if not had_false_failures:
+            return []
+
+        locations = self.votes.forget_failures(cut_off)
+        for location in locations:
+            self._outage.recent_results.pop(location, None)
+        if self._outage.late:
+            self._outage.late.retract(locations, cut_off)
+        self._chronic.isolated = None
         return false_alerts
 
     def _remove(self, alert: Alert) -> None:
@@ -198,7 +260,8 @@ class ServiceMonitor:
             kept = self._location.alerts.setdefault(alert.location, alert)
         else:
             rule = self._outage if alert.kind == "outage" else self._chronic
-            kept = rule.alert = rule.alert or alert
+            kept = rule.alert or alert
+            rule.alert = kept
         kept.targets += [key for key in alert.targets if key not in kept.targets]
         self.votes.suspects |= self.votes.targets(alert.targets)
         return kept

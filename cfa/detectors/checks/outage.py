@@ -21,99 +21,152 @@ from cfa.detectors.checks.target import Target, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
 from fivenines_core.wire.incident import LEARNED_LATE, Span
+from fivenines_core.wire.marks import NEVER
 
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
 
 
 class OutageRule(msgspec.Struct, array_like=True):
-    """One service's outage alert, if it has one. Methods return the alerts that they end.
-
-    ``recent_results`` has each location's results since a recent failure, and ``late`` the failures that arrived late.
-    """
+    """One service's outage alert, if it has one. Methods return the alerts that they end."""
 
     alert: Alert | None = None
     recent_results: dict[str, RecentResults] = {}
+    """Each location's results since a recent failure, for the rule for partial failures."""
     late: LateResults | None = None
+    """The failures that arrived late, and have yet to be voted on."""
 
     @property
     def is_quiet(self) -> bool:
         """True if nothing can change until the next failure."""
         return not (self.alert or self.recent_results or self.late)
 
-    # --- Paging ---
+    # --- A service that is down ---
 
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> list[Alert]:
         """Apply the votes on a target, which have just been counted."""
+        # Failures that an earlier alert has dealt with, such as one that was resolved by hand, do not count again.
         is_down = target.is_down and target.down_until > votes.history.counted_from
-        if is_down and (self.alert or votes.is_down_now(key[0], target, now)):
+        # Failures of the past may prolong an alert, but they open none.
+        if is_down and (self.alert or votes.is_down_now(key.check, target, now)):
             self._add_downtime(votes, key, target, now)
-        if (alert := self.alert) is None:
+        alert = self.alert
+        if alert is None:
             return []
-        targets, timing = votes.results.checks[key[0]].targets, votes.results.timing(key[0])
-        alert.downtime.follow(key[0], targets, target, timing, _long_seconds(votes, now) if alert.partial_at else 0.0)
-        return [] if is_down or alert.has_fired else self._end_if_over(votes, alert, now)
+
+        # In a partial failure, short runs of failures are counted as samples, and must not count twice.
+        min_seconds = _long_seconds(votes, now) if alert.was_partial else 0.0
+        targets = votes.results.checks[key.check].targets
+        alert.downtime.follow(key.check, targets, target, votes.results.timing(key.check), min_seconds)
+
+        # A blip ends with its first good result. An alert that has fired ends in evaluate, as time passes.
+        if is_down or alert.has_fired:
+            return []
+        return self._end_if_over(votes, alert, now)
 
     def _add_downtime(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
         start, end = votes.history.add_downtime(target.down_from, target.down_until)
-        alert = self.alert = self.alert or votes.new_alert("outage", max(start, target.down_from))
+        if self.alert is None:
+            self.alert = votes.new_alert("outage", max(start, target.down_from))
+        alert = self.alert
         votes.add_target(alert, key)
         alert.signal(Signal.DOWN)
         alert.record_failing(start, end)
-        if start <= alert.started_at or _is_long(votes, (start, end), now):  # messages say "down", not "partial"
-            alert.down_span = (alert.down_span[0] if alert.down_span else max(start, alert.started_at), end)
-        is_due = not alert.has_fired and votes.history.downtime(now) >= votes.page_after(now)
-        if is_due and votes.is_down_now(key[0], target, now):
-            self._page(votes, alert, "down")
 
-    def check_partial_failure(self, votes: ServiceVotes, failure: Failure, target: Target, now: float) -> None:
-        """Page if enough locations see a part of the probes fail. If it has paged already, add the target."""
-        known, at, span = self.alert, failure.example.at, _span_seconds(votes, now)
-        is_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
-        if known and known.partial_at and not is_long:
-            votes.sample(known, [failure])
-        if known and known.has_fired and target.is_down:
-            return
-        self.recent_results.setdefault(failure.location, RecentResults()).add(at, 0, 1)
-        starts = [since for each in self.recent_results.values() if (since := each.partial_failure_since(at, span))]
-        is_partial = len(starts) >= locations_needed(target.voters, votes.service.quorum)
-        follows_success = not target.is_down and at > (target.up_since or 0.0)
-        # A stray failure does not make a long outage a partial one.
-        if known and known.down_span and follows_success and (is_partial or not _is_long(votes, known.down_span, now)):
-            known.down_span = None
-        if not is_partial:
-            return
-        alert = self.alert = known or votes.new_alert("outage", min(starts))
-        if not alert.partial_at:
-            votes.sample(alert, votes.recent_failures)
-        alert.partial_at = at
-        alert.recovery_seconds = max(alert.recovery_seconds, MIN_PARTIAL_RECOVERY_SECONDS, SPANS * span)
-        alert.record_failing(min(starts), at)
-        votes.add_target(alert, failure.target)
-        if not alert.has_fired:
-            attempts = sum(recent.attempts_since(alert.started_at) for recent in self.recent_results.values())
-            alert.counts.attempts = max(alert.counts.attempts, 0 if alert.down_span else attempts)
-            self._page(votes, alert, "partial_failure")
+        # Messages say "down" if it has failed throughout, or if a partial failure has since become total.
+        if start <= alert.started_at or _is_long(votes, (start, end), now):
+            down_since = alert.down_span[0] if alert.down_span else max(start, alert.started_at)
+            alert.down_span = (down_since, end)
+
+        has_lasted = votes.history.downtime(now) >= votes.page_after(now)
+        if not alert.has_fired and has_lasted and votes.is_down_now(key.check, target, now):
+            self._page(votes, alert, "down")
 
     def _page(self, votes: ServiceVotes, alert: Alert, reason: str) -> None:
         votes.fire(alert, reason)
         self.recent_results = {}
 
+    # --- A service that fails a part of its probes ---
+
+    def check_partial_failure(self, votes: ServiceVotes, failure: Failure, target: Target, now: float) -> None:
+        """Page if enough locations see a part of the probes fail. If it has paged already, add the target."""
+        alert = self.alert
+        at = failure.example.at
+        is_down_for_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
+        if alert and alert.was_partial and not is_down_for_long:
+            votes.sample(alert, [failure])
+        if alert and alert.has_fired and target.is_down:
+            return
+
+        self.recent_results.setdefault(failure.location, RecentResults()).add(at, failures=1)
+        failing_since = self._partial_failure_since(votes, target, at, now)
+
+        # A failure between successes shows that the outage is not total. But a stray one after a long outage does not.
+        follows_success = not target.is_down and at > (target.up_since or NEVER)
+        if alert and alert.down_span and follows_success:
+            is_stray = failing_since is None and _is_long(votes, alert.down_span, now)
+            if not is_stray:
+                alert.down_span = None
+
+        if failing_since is not None:
+            self._add_partial_failure(votes, failure, failing_since, now)
+
+    def _partial_failure_since(self, votes: ServiceVotes, target: Target, at: float, now: float) -> float | None:
+        """Return when a partial failure began, if a quorum of the locations see one at ``at``."""
+        span_seconds = _span_seconds(votes, now)
+        starts = []
+        for results in self.recent_results.values():
+            if since := results.partial_failure_since(at, span_seconds):
+                starts.append(since)
+        if len(starts) < locations_needed(target.voters, votes.service.quorum):
+            return None
+        return min(starts)
+
+    def _add_partial_failure(self, votes: ServiceVotes, failure: Failure, since: float, now: float) -> None:
+        if self.alert is None:
+            self.alert = votes.new_alert("outage", since)
+        alert = self.alert
+        if not alert.was_partial:
+            votes.sample(alert, votes.recent_failures)
+        alert.partial_at = failure.example.at
+        # A few good results in a row are normal during a partial failure, so its recovery must last longer.
+        partial_recovery_seconds = max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * _span_seconds(votes, now))
+        alert.recovery_seconds = max(alert.recovery_seconds, partial_recovery_seconds)
+        alert.record_failing(since, failure.example.at)
+        votes.add_target(alert, failure.target)
+        if alert.has_fired:
+            return
+        # A new alert has counted only the failures. Without the successes between them, its page would say 100 %.
+        if alert.down_span is None:
+            attempts = sum(results.attempts_since(alert.started_at) for results in self.recent_results.values())
+            alert.counts.attempts = max(alert.counts.attempts, attempts)
+        self._page(votes, alert, "partial_failure")
+
     # --- Resolving ---
 
     def evaluate(self, votes: ServiceVotes, now: float) -> list[Alert]:
         """Apply the passing of time: a recovery has lasted, or the spools of all locations have arrived."""
-        ended = self._end_if_over(votes, self.alert, now) if self.alert else []
+        ended = []
+        if self.alert:
+            ended += self._end_if_over(votes, self.alert, now)
         if self.late and self.late.is_complete(votes.results, now):
+            # Each outage is put on record before the next is looked at, which may turn out to be a part of it.
             for outage in self.late.settle(votes, self.alert, now):
-                ended.append(_put_on_record(votes, outage, now))
-            self.late = self.late if self.late.runs else None
+                _put_on_record(votes, outage, now)
+                ended.append(outage)
+            if not self.late.runs:
+                self.late = None
         if self.recent_results:
-            timeout = max((votes.results.timing(check).timeout_seconds for check, _ in votes.suspects), default=0.0)
-            oldest = now - SPANS * _span_seconds(votes, now) - timeout
-            self.recent_results = {
-                name: each for name, each in self.recent_results.items() if each.forget_before(oldest)
-            }
+            self._forget_old_results(votes, now)
         return ended
+
+    def _forget_old_results(self, votes: ServiceVotes, now: float) -> None:
+        # A probe that times out is reported late, and is then compared with the results from before its start.
+        timeout = max((votes.results.timing(key.check).timeout_seconds for key in votes.suspects), default=0.0)
+        oldest = now - SPANS * _span_seconds(votes, now) - timeout
+        for location, results in list(self.recent_results.items()):
+            results.forget_before(oldest)
+            if not results.has_failures:
+                del self.recent_results[location]
 
     def _end_if_over(self, votes: ServiceVotes, alert: Alert, now: float) -> list[Alert]:
         targets = votes.targets(alert.targets)
@@ -124,21 +177,31 @@ class OutageRule(msgspec.Struct, array_like=True):
             if alert.has_fired:
                 votes.set_targets(alert, unrecovered)
             return []
-        up_since = max((target.up_since or 0.0 for target in targets.values()), default=0.0) or now
+
+        up_since = max((target.up_since for target in targets.values() if target.up_since), default=now)
         if all(target.has_recovered(RECOVERY_SECONDS, now) for target in targets.values()):
-            alert.unbroken_since, alert.down_seconds, alert.recovered_at = None, 0.0, alert.recovered_at or up_since
-        if not alert.has_fired:
-            was_long = votes.history.latest_downtime >= votes.page_after(now)
-            seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0][0]).unknown_seconds
-            alert.end(Signal.UP, min(up_since, seen_until), LEARNED_LATE if was_long else BLIP)
-        elif unrecovered or _awaits_retry(votes, now):
-            return []
-        else:
+            alert.record_recovery(up_since)
+
+        if alert.has_fired:
+            if unrecovered or _awaits_retry(votes, now):
+                return []
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
-        if alert.started_at < votes.history.recorded_until:  # it is the rest of one that is on record
+        else:
+            _end_without_page(votes, alert, up_since, now)
+        # It is the rest of an outage that is on record, and must not get an incident of its own.
+        if alert.started_at < votes.history.recorded_until:
             alert.end_reason = RECOVERED
         self.alert = None
-        return [_put_on_record(votes, alert, now)]
+        _put_on_record(votes, alert, now)
+        return [alert]
+
+
+def _end_without_page(votes: ServiceVotes, alert: Alert, up_since: float, now: float) -> None:
+    """End an alert that has not fired. It was a blip, or else its failures arrived too late to page for them."""
+    was_long = votes.history.latest_downtime >= votes.page_after(now)
+    # If the results stopped before the first good one came, the time between is unknown, and is not downtime.
+    seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0].check).unknown_seconds
+    alert.end(Signal.UP, min(up_since, seen_until), LEARNED_LATE if was_long else BLIP)
 
 
 def _awaits_retry(votes: ServiceVotes, now: float) -> bool:
@@ -146,16 +209,17 @@ def _awaits_retry(votes: ServiceVotes, now: float) -> bool:
     return any(target.is_undecided and not votes.results.is_retired(key, now) for key, target in votes.suspects.items())
 
 
-def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> Alert:
-    """Add a finished outage to the service's history, which decides the next ``page_after``, and return it."""
+def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> None:
+    """Add a finished outage to the service's history, which decides the next ``page_after``."""
     if not outage.has_fired:
         votes.update_scope(outage)
-    is_blip, is_partial = outage.end_reason == BLIP, bool(outage.partial_at)
-    if votes.history.add_outage(outage.started_at, outage.ended_at or now, is_blip=is_blip, is_partial=is_partial):
-        after, _ = page_after(votes.service, had_short_outage=True)
-        if after != votes.page_after(now):
-            outage.note = f"this outage was short, so the next one pages only after {after:g} s"
-    return outage
+    was_short = votes.history.add_outage(
+        outage.started_at, outage.ended_at or now, is_blip=outage.end_reason == BLIP, is_partial=outage.was_partial
+    )
+    if was_short:
+        next_page_after, _ = page_after(votes.service, had_short_outage=True)
+        if next_page_after != votes.page_after(now):
+            outage.note = f"this outage was short, so the next one pages only after {next_page_after:g} s"
 
 
 def _span_seconds(votes: ServiceVotes, now: float) -> float:
@@ -166,7 +230,8 @@ def _span_seconds(votes: ServiceVotes, now: float) -> float:
 
 def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:
     """Return whether a run of failures is too long to be a part of a partial failure."""
-    return run[1] - run[0] >= _long_seconds(votes, now)
+    start, end = run
+    return end - start >= _long_seconds(votes, now)
 
 
 def _long_seconds(votes: ServiceVotes, now: float) -> float:

@@ -6,13 +6,16 @@ sequential test.
 
 from collections import Counter
 from math import exp, floor, log1p
+from typing import NamedTuple
 
 import msgspec
 
 from cfa.detectors.checks.target import locations_needed
 from cfa.statistics.evidence import CEILING, alternatives
+from fivenines_core.wire.marks import Timestamp
 
 SPANS = 3
+"""A partial failure needs a failure in each of this many spans of time in a row."""
 MIN_PARTIAL_RATIO = 0.05
 MIN_PARTIAL_FAILURES = 4
 """One more than the spans need: at one probe a second, a rate of 0.5 % would fill three spans by chance every few days."""
@@ -22,85 +25,131 @@ FAILURES_TO_OPEN = 5
 """The number of latest failures from which the rate is estimated when an alert opens."""
 PAGE_BURN_RATE = 14.4
 """A chronic fault pages if it spends the error budget this many times too fast: 2 % of it in an hour."""
-CLEAN_SECONDS, MAX_CLEAN_SECONDS = 3_600.0, 86_400.0
+CLEAN_SECONDS = 3_600.0
+MAX_CLEAN_SECONDS = 86_400.0
 EXPECTED_FAILURES = 7.0
 """A chronic fault is over once this many failures would have been expected, and none came: a chance of 0.1 %."""
 
 
+class SecondCounts(NamedTuple):
+    """The results whose probes started in one second."""
+
+    second: Timestamp
+    successes: int
+    failures: int
+
+
 class RecentResults(msgspec.Struct):
-    """One location's results for a service since a recent failure: ``[second, successes, failures]`` for each second."""
+    """One location's results for a service since a recent failure."""
 
-    seconds: list[tuple[float, int, int]] = []
+    seconds: list[SecondCounts] = []
 
-    def add(self, at: float, successes: int, failures: int) -> None:
+    @property
+    def has_failures(self) -> bool:
+        """True if one of the results is a failure."""
+        return any(counts.failures for counts in self.seconds)
+
+    def add(self, at: float, *, successes: int = 0, failures: int = 0) -> None:
         """Count results whose probes started at ``at``."""
         second = float(floor(at))
-        if self.seconds and self.seconds[-1][0] == second:
-            _, earlier_successes, earlier_failures = self.seconds.pop()
-            successes, failures = successes + earlier_successes, failures + earlier_failures
-        self.seconds.append((second, successes, failures))
+        if self.seconds and self.seconds[-1].second == second:
+            earlier = self.seconds.pop()
+            successes += earlier.successes
+            failures += earlier.failures
+        self.seconds.append(SecondCounts(second, successes, failures))
 
-    def forget_before(self, at: float) -> bool:
-        """Drop older results, and return whether a failure is left."""
-        self.seconds = [counts for counts in self.seconds if counts[0] >= at]
-        return any(failures for _, _, failures in self.seconds)
+    def forget_before(self, at: float) -> None:
+        """Drop older results."""
+        self.seconds = [counts for counts in self.seconds if counts.second >= at]
 
     def attempts_since(self, at: float) -> int:
         """Return the number of probes that started in the second of ``at`` or later."""
-        return sum(successes + failures for second, successes, failures in self.seconds if second >= floor(at))
+        return sum(counts.successes + counts.failures for counts in self.seconds if counts.second >= floor(at))
 
     def partial_failure_since(self, at: float, span_seconds: float) -> float | None:
         """Return the first failure's second if 5 % of the probes failed, some in each of the last three spans."""
         now = floor(at)
-        recent = [counts for counts in self.seconds if 0 <= now - counts[0] < SPANS * span_seconds]
-        failed = [second for second, _, failures in recent if failures]
-        failures = sum(counts[2] for counts in recent)
-        attempts = failures + sum(counts[1] for counts in recent)
-        is_spread = len({(now - second) // span_seconds for second in failed}) == SPANS
-        return (
-            min(failed) if is_spread and failures >= max(MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO * attempts) else None
-        )
+        recent = [counts for counts in self.seconds if 0 <= now - counts.second < SPANS * span_seconds]
+        failures = sum(counts.failures for counts in recent)
+        attempts = failures + sum(counts.successes for counts in recent)
+        if failures < max(MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO * attempts):
+            return None
+        failed_seconds = [counts.second for counts in recent if counts.failures]
+        spans_with_failures = {(now - second) // span_seconds for second in failed_seconds}
+        if len(spans_with_failures) < SPANS:
+            return None
+        return min(failed_seconds)
+
+
+class IsolatedFailure(NamedTuple):
+    """A failure that no outage followed, with the number of successes since the one before."""
+
+    at: Timestamp
+    location: str
+    successes_before: int
 
 
 class ChronicTest(msgspec.Struct, array_like=True):
-    """The mixture Shiryaev–Roberts test of :mod:`cfa.statistics.evidence`, for the planned probes of one service.
+    """A sequential test of whether a service's planned probes fail more often than its objective allows.
 
-    It counts only isolated failures, because the failures of one blip are not independent. ``successes`` were counted
-    since the latest failure. ``failures`` holds the latest ones, each with its time, its location and the successes
-    before it.
+    It is the mixture Shiryaev–Roberts test of :mod:`cfa.statistics.evidence`. It keeps a score for each of several
+    suspected failure ratios. Each probe adds 1 to a score, and then multiplies it by how much likelier its result is
+    under that ratio than under the allowed one. The mean score is the evidence.
+
+    It counts only isolated failures, because the failures of one blip are not independent.
     """
 
     successes: int = 0
+    """The successes since the latest failure. They are applied to the scores together with the next."""
     scores: list[float] = []
-    failures: list[tuple[float, str, int]] = []
+    failures: list[IsolatedFailure] = []
+    """The latest ``KEPT_FAILURES``."""
 
     def add_failure(self, at: float, location: str, allowed: float) -> float:
         """Count a failure and return the evidence against the failure ratio ``allowed``."""
-        allowed = max(allowed, 1e-9)
-        suspected = alternatives(allowed)
-        scores = []
-        for ratio, score in zip(suspected, self.scores or [0.0] * len(suspected), strict=True):
-            log_factor = min(-1e-12, log1p(-ratio) - log1p(-allowed))
-            factor, shrunk = exp(log_factor), exp(log_factor * self.successes)
-            after_successes = score * shrunk + factor * (1 - shrunk) / (1 - factor)
-            scores.append(min(CEILING, (1 + after_successes) * ratio / allowed))
-        self.failures = [*self.failures[1 - KEPT_FAILURES :], (at, location, self.successes)]
-        self.scores, self.successes = scores, 0
-        return sum(scores) / len(scores)
+        allowed = max(allowed, 1e-9)  # an objective of 100 % allows none
+        suspected_ratios = alternatives(allowed)
+        old_scores = self.scores or [0.0] * len(suspected_ratios)
+        self.scores = [
+            _score_after_failure(score, self.successes, suspected, allowed)
+            for suspected, score in zip(suspected_ratios, old_scores, strict=True)
+        ]
+        self.failures = [*self.failures, IsolatedFailure(at, location, self.successes)][-KEPT_FAILURES:]
+        self.successes = 0
+        return sum(self.scores) / len(self.scores)
 
     def failure_ratio(self, latest: int = KEPT_FAILURES) -> float:
         """Return the failure ratio between the first and the last of the latest failures; 0 if there is only one."""
-        gaps = [successes + 1 for _, _, successes in self.failures[-latest:][1:]]
-        return len(gaps) / sum(gaps) if gaps else 0.0
+        after_first = self.failures[-latest:][1:]
+        if not after_first:
+            return 0.0
+        successes = sum(failure.successes_before for failure in after_first)
+        return len(after_first) / (len(after_first) + successes)
 
     def deserves_page(self, allowed: float, latest: int, voters: int, quorum: int | None) -> bool:
         """Return whether the latest failures spend the budget fast, and come from enough locations."""
-        by_location = Counter(location for _, location, _ in self.failures[-latest:])
+        by_location = Counter(failure.location for failure in self.failures[-latest:])
+        # A location counts if it has at least a quarter of the worst one's failures. A stray failure is not enough.
         involved = sum(4 * count >= max(by_location.values()) for count in by_location.values())
-        return self.failure_ratio(latest) >= PAGE_BURN_RATE * allowed and involved >= locations_needed(voters, quorum)
+        burns_fast = self.failure_ratio(latest) >= PAGE_BURN_RATE * allowed
+        return burns_fast and involved >= locations_needed(voters, quorum)
 
     def is_clean(self, quiet_seconds: float) -> bool:
         """Return whether an hour without failure had enough successes to show that the failure ratio has fallen."""
+        if quiet_seconds < CLEAN_SECONDS or self.successes == 0:
+            return False
         ratio = self.failure_ratio()
-        is_shown = not ratio or self.successes * ratio >= EXPECTED_FAILURES or quiet_seconds >= MAX_CLEAN_SECONDS
-        return quiet_seconds >= CLEAN_SECONDS and self.successes > 0 and is_shown
+        # Without a ratio there is nothing to compare with, and a rare check may never collect enough successes.
+        if ratio == 0 or quiet_seconds >= MAX_CLEAN_SECONDS:
+            return True
+        return self.successes * ratio >= EXPECTED_FAILURES
+
+
+def _score_after_failure(score: float, successes: int, suspected: float, allowed: float) -> float:
+    """Return the score for the ratio ``suspected`` after so many successes, and then one failure."""
+    # Each success turns a score s into (s + 1) * factor. The whole run of them sums as a geometric series.
+    log_factor = min(-1e-12, log1p(-suspected) - log1p(-allowed))
+    factor = exp(log_factor)
+    factor_of_run = exp(log_factor * successes)
+    after_successes = score * factor_of_run + factor * (1 - factor_of_run) / (1 - factor)
+    return min(CEILING, (1 + after_successes) * suspected / allowed)

@@ -5,6 +5,7 @@ from typing import Literal, NamedTuple
 from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.wire.marks import NEVER
 
 
 class ServiceStatus(NamedTuple):
@@ -26,26 +27,42 @@ class ServiceStatus(NamedTuple):
 
 def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceStatus:
     """Return the state of a service with these votes and this outage alert."""
-    is_known, last_result_at = False, 0.0
-    for name, check in votes.results.checks.items():
-        proven_at = 0.0
-        for target in check.targets.values():
-            for vote in target.votes.values():
-                last_result_at = max(last_result_at, vote.good_at, vote.failed_at)
-                # Without an alert, only a good result shows health: a single failure proves nothing either way.
-                proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
-        if not is_known and at - proven_at <= votes.results.timing(name).unknown_seconds:
-            is_known = not votes.environment.is_removed(name, proven_at)
-    if outage is None and any(target.adds_downtime and target.voters for target in votes.suspects.values()):
-        is_known = False  # it was resolved by hand, and no result has come since
-    is_firing = outage is not None and outage.has_fired
+    has_recent_result = _has_recent_result(votes, outage, at)
+    state: Literal["healthy", "pending", "firing", "unknown"]
+    if outage and outage.has_fired:
+        state = "firing"
+    elif not has_recent_result:
+        state = "unknown"
+    elif outage:
+        state = "pending"
+    else:
+        state = "healthy"
+    results = (target.last_at for check in votes.results.checks.values() for target in check.targets.values())
+    last_result_at = max(results, default=NEVER)
     seconds, reason = page_after(votes.service, had_short_outage=votes.history.had_short_outage(at))
     return ServiceStatus(
-        state="firing" if is_firing else "unknown" if not is_known else "pending" if outage else "healthy",
+        state=state,
         since=outage.started_at if outage else None,
         down_seconds=votes.history.downtime(at) if outage else 0.0,
-        last_result_at=last_result_at or None,
+        last_result_at=None if last_result_at == NEVER else last_result_at,
         page_after_seconds=seconds,
         page_after_reason=reason,
-        has_recent_result=is_known,
+        has_recent_result=has_recent_result,
     )
+
+
+def _has_recent_result(votes: ServiceVotes, outage: Alert | None, at: float) -> bool:
+    """Return whether one of a service's checks has a result that shows its present state."""
+    # It is down without an alert: somebody has resolved it by hand, and no result has come since.
+    if outage is None and any(target.adds_downtime and target.voters for target in votes.suspects.values()):
+        return False
+    for name, check in votes.results.checks.items():
+        proven_at = NEVER
+        for target in check.targets.values():
+            for vote in target.votes.values():
+                # Without an alert, only a good result shows health: a single failure proves nothing either way.
+                proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
+        is_recent = at - proven_at <= votes.results.timing(name).unknown_seconds
+        if is_recent and not votes.environment.is_removed(name, proven_at):
+            return True
+    return False

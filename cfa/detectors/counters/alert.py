@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, fields, replace
 from itertools import pairwise
 from typing import Any
 
+import msgspec
 import numpy as np
 
 from cfa.detectors.counters.columns import Rows
@@ -33,6 +34,7 @@ from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MANY_ROWS = 50_000
 MAX_ROWS_SAMPLED = 100
@@ -59,19 +61,19 @@ class CounterAlert:
 
     vantage: int
     kind: str
-    scope: dict[str, str]
+    scope: Scope
     rows: Rows
-    since: float
+    since: Timestamp
     good: int = 0
     bad: int = 0
     failing_seconds: float = 0.0
     calm_good: int = 0
     calm_bad: int = 0
-    calm_since: float | None = None
-    asked_at: float = 0.0
-    told_at: float = 0.0
+    calm_since: Timestamp | None = None
+    asked_at: Timestamp = NEVER
+    told_at: Timestamp = NEVER
     returns: int = 0
-    over_at: float = 0.0
+    over_at: Timestamp = NEVER
     is_known: bool = True
     """True if the failure was reported, either by its own incident or by another incident that explains it."""
     log_e: float = 0.0
@@ -81,8 +83,8 @@ class CounterAlert:
     """The highest failure count in two consecutive ticks. That burst may be a fail-over, so it is discounted."""
     lately: int = 0
     """The failures in the latest tick."""
-    spell_at: float = 0.0
-    failed_at: float = 0.0
+    spell_at: Timestamp = NEVER
+    failed_at: Timestamp = NEVER
     """The time of the last failure."""
     tail: int = 0
     """The successes since the last failure."""
@@ -251,7 +253,7 @@ def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
 def serialize_alert(alert: CounterAlert) -> dict[str, Any]:
     """Convert an alert to plain data for a checkpoint."""
     plain = {f.name: getattr(alert, f.name) for f in fields(alert) if f.name not in ("rows", "incident")}
-    return plain | {"rows": pack(alert.rows), "incident": alert.incident.to_json() if alert.incident else None}
+    return plain | {"rows": pack(alert.rows), "incident": msgspec.to_builtins(alert.incident)}
 
 
 def deserialize_alert(state: dict[str, Any]) -> CounterAlert:

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 
 from cfa.incidents.counter_inputs import Cause
 from cfa.incidents.incident import Incident
+from cfa.incidents.source import Source
 
 CAUSE_LINGER_SECONDS = 60.0
 """The time for which a closed incident still counts as a cause.
@@ -35,7 +36,7 @@ def _is_cause(incident: Incident, at: float) -> bool:
 
 def _tables_of(incident: Incident) -> tuple[str | None, ...]:
     """Return the tables or services whose failures an incident can explain; None stands for any."""
-    if incident.affected:
+    if incident.source is Source.CHECKS:
         return tuple(
             part.service
             for part in incident.affected

@@ -18,7 +18,7 @@ so ``row // 2`` is the subject. A *roll-up* is a row that sums a group of tables
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypedDict
 
 import numpy as np
 
@@ -59,8 +59,17 @@ SCOPE_KINDS = ("table", "group", "tables", "service")
 """The kinds of scope, from narrowest to widest. ``tables`` means many tables that have no group in common."""
 
 
+class StoredAlerts(TypedDict):
+    """The state of :class:`TableIncidents`."""
+
+    open: list[CounterAlert]
+    closed: list[CounterAlert]
+
+
 class TableIncidents:
     """The open and recently closed alerts of tables. Call :meth:`evaluate` after each tick."""
+
+    stored_type = StoredAlerts
 
     def __init__(
         self,
@@ -384,7 +393,7 @@ class TableIncidents:
 
     def set_back(self, seconds: int) -> None:
         """Shift all stored times ``seconds`` earlier after the clock was set back."""
-        self.load(shift_timestamps(self.state(), seconds))
+        self.load(shift_timestamps(self.state(), self.stored_type, seconds))
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""

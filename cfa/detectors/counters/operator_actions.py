@@ -20,9 +20,10 @@ from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.incidents.actions import RecordedAction
 from cfa.incidents.counter_inputs import Cause, CausesAtTick, TableInputs
+from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.silence import expand_scope
-from cfa.incidents.triage import Evidence, Triage
+from cfa.incidents.triage import Triage
 from cfa.incidents.triaged import TriagedIncident
 from cfa.statistics.set_back import shift_timestamps
 
@@ -96,7 +97,11 @@ class CounterTriage:
         action, at = recorded.action, float(self._counter_set.at or 0)
         self.triage.applied = recorded.number
         closed = self._incidents.resolve(action.subject, self._counter_set) if action.kind == "resolve" else []
-        return [*self.triage.apply_action(action, at), *self.triage.process_events(closed, at)]
+        return [*self.triage.apply_action(action, at), *self.process_events(closed, at)]
+
+    def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
+        """Return the events with their alerts, followed by the changes that time has brought."""
+        return self.triage.process_events(events) + self.triage.review_all(at)
 
     def open_incidents(self) -> list[Incident]:
         """Return the open incidents with acknowledgements, mutes and notes merged in."""
@@ -108,7 +113,7 @@ class CounterTriage:
         ``at`` is the time of the last tick before the shift.
         """
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(at)}
-        self.triage.load(shift_timestamps(self.state(), seconds))
+        self.triage.load(shift_timestamps(self.state(), self.triage.stored_type, seconds))
         self.triage.mutes |= planned
         self._committed_tick -= seconds
 
@@ -126,5 +131,5 @@ class CounterTriage:
             self.triage.load(state)
             return
         for incident in filter(None, (alert.incident for alert in self._incidents.open)):
-            triaged = TriagedIncident(incident=incident, alerts=list(alerts_of(incident)), told_at=incident.paged_at)
+            triaged = TriagedIncident(incident=incident, alerts=list(alerts_of(incident)), paged_at=incident.paged_at)
             self.triage.incidents[incident.id] = triaged

@@ -16,7 +16,7 @@ Reads and writes are called *sides*.
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, ClassVar, TypedDict
 
 import msgspec
 import numpy as np
@@ -26,7 +26,7 @@ from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.incidents import StoredAlerts, TableIncidents
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
@@ -37,6 +37,7 @@ from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import sum_by_kind
 from fivenines_core.model.subject import counted_name
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -64,7 +65,7 @@ class FailureReports:
     """Failures reported by servers or canaries, any one of which is trusted on its own."""
     calls: int = 0
     calls_failed: int = 0
-    at: float = 0.0
+    at: Timestamp = NEVER
     """The time of the last failure."""
 
     @property
@@ -73,8 +74,23 @@ class FailureReports:
         return not self.trusted and sum(count >= CUSTOMER_VOTES for count in self.customers.values()) < 2
 
 
+class _StoredTables(TypedDict):
+    tables: list[ServiceName]
+
+
+class StoredCounters(TypedDict):
+    """The parts of the detector's state that hold times or names. The counts' slots of time are moved apart from it."""
+
+    fleet: _StoredTables
+    incidents: StoredAlerts
+    failing: list[tuple[ServiceName, int, FailureReports]]
+    tell_attempts: list[tuple[str, ServiceName]]
+
+
 class RequestFailureDetector:
     """The counter detector for the main feed: :meth:`ingest` counts entries and :meth:`evaluate` runs every 10 s."""
+
+    stored_type: ClassVar[Any] = StoredCounters
 
     def __init__(
         self, settings: tuple[str, Objective, float, str | None], triage: Triage, probed_tables: Collection[str] = ()

@@ -15,7 +15,12 @@ from cfa.config.policy import EPISODE_GAP_SECONDS
 from cfa.config.slow import SlowObjective
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.request_failures import MAX_SUBJECTS, ONE_CUSTOMER_ALONE, RequestFailureDetector
+from cfa.detectors.counters.request_failures import (
+    MAX_SUBJECTS,
+    ONE_CUSTOMER_ALONE,
+    RequestFailureDetector,
+    StoredCounters,
+)
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
@@ -23,6 +28,7 @@ from cfa.statistics.objective import Objective
 from fivenines_core.model.subject import counted_name, is_check, owner_of
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -37,10 +43,10 @@ class SlowSpell(msgspec.Struct):
     It is over after a pause with enough ``fast`` responses. It describes an alert, and has no say in opening one.
     """
 
-    table: str
+    table: ServiceName
     endpoint: str
-    since: float
-    last_at: float = 0.0
+    since: Timestamp
+    last_at: Timestamp = NEVER
     latency: list[int] = []
     fast: int = 0
     is_over: bool = False
@@ -54,11 +60,17 @@ class SlowSpell(msgspec.Struct):
         return warning_example(self.since, "slow", self.endpoint or self.table, detail)
 
 
+class _StoredState(StoredCounters):
+    spells: list[SlowSpell]
+
+
 class SlowResponseDetector(RequestFailureDetector):
     """A counter detector that counts responses within the latency limit as good and slower ones as bad.
 
     Failed requests are not counted.
     """
+
+    stored_type = _StoredState
 
     def __init__(
         self, region: str, slow: Mapping[str, SlowObjective], false_pages_per_year: float, triage: Triage

@@ -10,6 +10,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.placement import wanted_locations
+from fivenines_core.wire.marks import Timestamp
 
 CLOCK_LIMIT_SECONDS = 5.0
 
@@ -18,7 +19,7 @@ class Problem(msgspec.Struct, frozen=True):
     """A problem of a location, of one check there, or of a check that has no location. ``detail`` is for people."""
 
     reason: FleetReason
-    since: float
+    since: Timestamp
     location: str = ""
     check: str = ""
     detail: str = ""

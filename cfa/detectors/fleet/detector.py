@@ -26,6 +26,7 @@ from cfa.incidents.lifecycle import (
     close_incident,
     open_incident,
 )
+from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import FeedEntry
 
 EVALUATION_SECONDS = 1.0
@@ -45,10 +46,10 @@ class TrackedProblem(msgspec.Struct):
     """
 
     problem: Problem
-    counted_from: float
+    counted_from: Timestamp
     ticket: str | None = None
     named: tuple[str, ...] = ()
-    absent_since: float | None = None
+    absent_since: Timestamp | None = None
     end_reason: str | None = None
 
 
@@ -66,13 +67,15 @@ class FleetState(msgspec.Struct):
     problems: dict[str, TrackedProblem] = {}
     open: dict[str, Ticket] = {}
     closed: list[Incident] = []
-    reported_at: float = 0.0
-    evaluated_at: float = 0.0
-    watched_since: float = 0.0
+    reported_at: Timestamp = NEVER
+    evaluated_at: Timestamp = NEVER
+    watched_since: Timestamp = NEVER
 
 
 class FleetDetector:
     """The detector for the locations in the inventory. ``paged_zones`` returns the zones that have an open page."""
+
+    stored_type = FleetState
 
     def __init__(self, config: CfaConfig, paged_zones: Callable[[], Collection[str]]) -> None:
         self._config, self._paged_zones = config, paged_zones

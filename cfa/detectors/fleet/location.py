@@ -7,6 +7,7 @@ import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, UnusableCheck
+from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import FeedEntry, Health
 
 REORDER_SECONDS = 2 * REPORT_SECONDS
@@ -21,10 +22,10 @@ class CanaryHost(msgspec.Struct):
     self-checks that it fails.
     """
 
-    seen_at: float
+    seen_at: Timestamp
     report: CanaryReport | None = None
-    reported_at: float = 0.0
-    written_at: float = 0.0
+    reported_at: Timestamp = NEVER
+    written_at: Timestamp = NEVER
     apparent_offset: float | None = None
     faults: tuple[str, ...] = ()
 
@@ -53,9 +54,9 @@ class Location(msgspec.Struct):
     ``hosts`` are those that report now, or else those that reported last.
     """
 
-    added_at: float
-    seen_at: float | None = None
-    resumed_at: float = 0.0
+    added_at: Timestamp
+    seen_at: Timestamp | None = None
+    resumed_at: Timestamp = NEVER
     hosts: dict[str, CanaryHost] = {}
 
     def ingest(self, entry: FeedEntry, at: float) -> None:

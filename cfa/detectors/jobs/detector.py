@@ -24,10 +24,12 @@ from cfa.incidents.lifecycle import (
     with_details,
 )
 from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.incidents.source import Source
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
 from fivenines_core.wire.incident import BlastRadius, FailureExample, JobRuns, RecoveryEvidence
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.ping import Ping
 
 RECOVERED = "recovered"
@@ -37,14 +39,17 @@ _SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started
 
 
 class _StoredState(msgspec.Struct):
-    jobs: dict[str, Any] = {}
-    open: dict[str, Incident] = {}
-    closed: dict[str, Incident] = {}
-    listening_at: float = 0.0
+    jobs: dict[ServiceName, Any] = {}
+    """Each job's ``JobState``. Its times follow the calendar, and do not move when the clock is set back."""
+    open: dict[ServiceName, Incident] = {}
+    closed: dict[ServiceName, Incident] = {}
+    listening_at: Timestamp = NEVER
 
 
 class JobDetector:
     """The jobs by service, and each one's ``open`` or latest ``closed`` incident."""
+
+    stored_type = _StoredState
 
     def __init__(self, inventory: Inventory, triage: Triage) -> None:
         self._inventory, self._triage = inventory, triage
@@ -160,6 +165,7 @@ class JobDetector:
             at=failure.at, host="", reason=failure.reason, endpoint=service, operation="", body=failure.output or None
         )
         return IncidentDetails(
+            source=Source.JOB,
             scope={"service": service},
             operations=("read",),
             side="server",

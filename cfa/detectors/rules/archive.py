@@ -14,8 +14,10 @@ import msgspec
 from cfa.config import DurabilityConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from cfa.incidents.source import Source
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import ServerAssessment, Severity
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry
 
 AGE, BUDGET = DURABILITY_GAUGES
@@ -42,10 +44,10 @@ class ArchiveReport:
 
     node: str
     zone: str
-    at: float
+    at: Timestamp
     age: float
     spent: float
-    since: float | None
+    since: Timestamp | None
 
 
 class StalledArchiveDetector:
@@ -141,6 +143,7 @@ class StalledArchiveDetector:
         began = [report.at - report.age for report in unhealthy]
         spent = max(report.spent for report in unhealthy)
         return IncidentDetails(
+            source=Source.RULE,
             scope=scope,
             category="durability",
             finding="durability",

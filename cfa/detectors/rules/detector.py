@@ -1,25 +1,51 @@
 """The detector for simple rules, each of which says what is wrong now and keeps no incident itself (pure)."""
 
-from typing import Any
+from typing import Any, TypedDict
 
 from cfa.config import CfaConfig
-from cfa.detectors.rules.archive import StalledArchiveDetector
-from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector
-from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
+from cfa.detectors.rules.archive import ArchiveReport, StalledArchiveDetector
+from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
+from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector, CertificateWarning
 from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
 from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection
-from cfa.incidents.open_incidents import OpenIncidents
+from cfa.incidents.open_incidents import OpenIncidents, StoredIncidents
 from fivenines_core.model.fault_barrier import FaultBarrier
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
 Rule = StalledArchiveDetector | EndpointTicketDetector[Any]
 
 
+class _StoredArchive(TypedDict):
+    said: list[ArchiveReport]
+    well_since: Timestamp | None
+
+
+class _StoredWarnings(TypedDict):
+    by_location: dict[str, dict[str, EndpointWarning]]
+
+
+class _StoredCertificates(TypedDict):
+    by_location: dict[str, dict[str, CertificateWarning]]
+
+
+class _StoredState(TypedDict):
+    """The parts of the state that hold times or names."""
+
+    others: StoredIncidents
+    durability: _StoredArchive
+    refused: _StoredWarnings
+    expiring: _StoredCertificates
+    stale: _StoredWarnings
+
+
 class RuleDetector:
     """Evaluates the rules in order, and keeps their ``tickets``. A rule that raises does not stop the others."""
+
+    stored_type = _StoredState
 
     def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
         self._run = faults.run

@@ -15,6 +15,7 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.placement import IsGone
+from fivenines_core.wire.marks import Timestamp
 
 UNKNOWN_LOCATION = ""
 """The location of a warning from a snapshot of version 11 or earlier."""
@@ -23,8 +24,8 @@ UNKNOWN_LOCATION = ""
 class EndpointWarning(msgspec.Struct):
     """One location's warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
 
-    since: float
-    at: float
+    since: Timestamp
+    at: Timestamp
 
     @property
     def owner(self) -> str:

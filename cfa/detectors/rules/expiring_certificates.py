@@ -3,8 +3,10 @@
 from cfa.detectors.rules.certificate_dates import CertificateDates
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
+from cfa.incidents.source import Source
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import BlastRadius
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -17,11 +19,11 @@ RENEWED_SECONDS = 2.5 * WARNING_REPEAT_SECONDS
 class CertificateWarning(EndpointWarning):
     """A check's warning that a certificate of ``service`` expires soon. ``ends`` describes when, and sorts by time."""
 
-    service: str
+    service: ServiceName
     ends: str
     renewed: int = 0
     """The successes since that certificate was last reported, at ``warned_at``."""
-    warned_at: float = 0.0
+    warned_at: Timestamp = NEVER
     next_ends: str | None = None
     """A certificate that expires later, if one was reported since then."""
 
@@ -74,6 +76,7 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
             f"{warning.service} (check {name}, {warning.ends})" for name, warning in active.items()
         )
         return IncidentDetails(
+            source=Source.RULE,
             scope={"service": services[0]} if len(services) == 1 else {"region": self._region},
             operations=(),
             side="server",

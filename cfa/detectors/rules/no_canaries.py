@@ -7,6 +7,7 @@ from when the silence was noticed, so a replay gives the same incident.
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from cfa.incidents.source import Source
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import ServerAssessment
 
@@ -24,6 +25,7 @@ def detect_silence(region: str, at: float, canary_at: float, servers: ServerAsse
         return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)
     details = IncidentDetails(
+        source=Source.RULE,
         scope={"region": region},
         category="monitoring",
         finding="monitoring_blind",

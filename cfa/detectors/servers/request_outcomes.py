@@ -9,6 +9,7 @@ from typing import Any
 
 from cfa.config.policy import RETENTION_SECONDS
 from cfa.statistics.attempts import FailedAttempt
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import FeedEntry
 
 MAX_OUTCOMES = 20_000
@@ -17,6 +18,8 @@ MAX_OUTCOMES = 20_000
 
 class RequestOutcomes:
     """The server-side outcomes of recently failed probes, keyed by canary host and intended start time."""
+
+    stored_type = list[tuple[Timestamp, str, Timestamp, str]]
 
     def __init__(self) -> None:
         self._outcomes: dict[tuple[str, float], str] = {}

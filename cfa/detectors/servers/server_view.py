@@ -15,11 +15,12 @@ A *phase* is the step at which a request failed, such as DNS or TLS.
 from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, TypedDict
 
 import msgspec
 
 from fivenines_core.wire.incident import ServerAssessment, Side
+from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.observation import Outcome, Phase
 from fivenines_core.wire.series import FeedEntry, TargetState
 
@@ -45,11 +46,11 @@ NEARLY_ALL = 0.9
 class ScrapedCounts:
     """The good and bad requests that one server counted in one series since its previous scrape."""
 
-    at: float
+    at: Timestamp
     target: str
     zone: str
     endpoint: str | None
-    table: str
+    table: ServiceName
     partition: str | None
     by_router: bool
     good: int
@@ -57,8 +58,16 @@ class ScrapedCounts:
     version: str | None = None
 
 
+class _StoredState(TypedDict):
+    targets: list[TargetState]
+    counted: list[ScrapedCounts]
+    heard_at: dict[str, Timestamp]
+
+
 class ServersView:
     """The state of each scrape target, and the request counts that servers reported in the last minute."""
+
+    stored_type = _StoredState
 
     def __init__(self) -> None:
         self.targets: dict[str, TargetState] = {}

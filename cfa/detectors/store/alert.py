@@ -24,6 +24,7 @@ from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
 from cfa.statistics.impact import FailureRun, latest_failure_run
 from fivenines_core.wire.incident import ServerAssessment
+from fivenines_core.wire.marks import NEVER, Timestamp
 
 MAX_EXAMPLES = 5
 
@@ -53,9 +54,9 @@ class ProbeAlertCounts:
     failed_looks: int = 0
     samples: int = 0
     wrong: int = 0
-    first_failure_at: float = 0.0
-    last_failure_at: float = 0.0
-    last_failure_received: float = 0.0
+    first_failure_at: Timestamp = NEVER
+    last_failure_at: Timestamp = NEVER
+    last_failure_received: Timestamp = NEVER
     reasons: Counter[str] = field(default_factory=Counter)
     phases: Counter[str | None] = field(default_factory=Counter)
     sides: Counter[int] = field(default_factory=Counter)
@@ -167,11 +168,11 @@ class ProbeAlert:
     incident: Incident | None = None
     returns: int = 0
     servers: ServerAssessment | None = None
-    answered_until: float = 0.0
-    scoped_at: float = 0.0
-    told_at: float = 0.0
-    refreshed_at: float = 0.0
-    closed_at: float | None = None
+    answered_until: Timestamp = NEVER
+    scoped_at: Timestamp = NEVER
+    told_at: Timestamp = NEVER
+    refreshed_at: Timestamp = NEVER
+    closed_at: Timestamp | None = None
 
     @property
     def is_open(self) -> bool:

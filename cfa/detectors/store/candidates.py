@@ -22,6 +22,7 @@ from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import Explanation, affected_mask, scope_mask
 from cfa.statistics.attempts import Rows
+from fivenines_core.wire.marks import Timestamp
 
 OVERLAP = 0.5
 """Two explanations belong to one incident if they share at least this fraction of either one's failures."""
@@ -124,7 +125,7 @@ class CandidateScope:
     """
 
     case: ProbeAlert
-    since: float
+    since: Timestamp
     evaluations: int = 1
     others: list[ExplanationKey] = field(default_factory=list)
 

@@ -7,7 +7,7 @@ the index of all scopes, and a ``node`` is a scope's number in it. An episode is
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import InitVar, dataclass
-from typing import Any
+from typing import Any, ClassVar, TypedDict
 
 import msgspec
 import numpy as np
@@ -36,6 +36,7 @@ from cfa.statistics.evidence import shared_threshold
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from fivenines_core.model.subject import is_check
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import FeedEntry
 
 SUSPECT_SECONDS = 5.0
@@ -43,9 +44,22 @@ SUSPECT_SECONDS = 5.0
 _PROGRESS = ("evaluated_at", "looked_at_sequence", "failed_at", "episode_at")
 
 
+class _StoredState(TypedDict):
+    """The parts of the state that hold times or names."""
+
+    open: list[ProbeAlert]
+    closed: list[ProbeAlert]
+    candidates: list[tuple[int, CandidateScope]]
+    evaluated_at: Timestamp
+    failed_at: Timestamp | None
+    episode_at: Timestamp | None
+
+
 @dataclass(kw_only=True)
 class TableProbeDetector:
     """Opens incidents from the evaluator's statistics. ``retract_host`` takes a host's recent probes out of them."""
+
+    stored_type: ClassVar[Any] = _StoredState
 
     config: CfaConfig
     statistics: CanaryStatistics

@@ -5,7 +5,7 @@ import numpy as np
 from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.trend_model import BudgetForecast
 from cfa.services.budget import full_budget_remaining
-from cfa.services.estimate import Floats
+from cfa.services.interval_shares import Floats
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.wire.totals import Ints
 

@@ -176,7 +176,7 @@ async def test_an_action_is_in_the_tables_incident_when_the_api_responds(tmp_pat
         settings = ("local", Objective(0.9999, {}), 1.0, None)
         pipeline = await CounterPipeline.open(tmp_path / "tables", store, collector, settings, committer_of(store))
         engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: BEGIN + 76.0)
-        engine.counter_incidents, engine.on_action = pipeline.open_incidents, pipeline.apply_actions
+        engine.counter_pipeline = pipeline
         tasks = [asyncio.ensure_future(engine.run()), asyncio.ensure_future(pipeline.run())]
         await collector.ended.wait()
         (incident,) = pipeline.open_incidents()

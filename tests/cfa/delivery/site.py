@@ -9,7 +9,6 @@ from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
 from cfa import process
-from cfa.delivery.outbox import _DestinationWorker
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.state.database import StateStore
 from fivenines_core.wire.observation import Vantage
@@ -85,8 +84,8 @@ class Site:
         self.alarm = await self._engine_stack.enter_async_context(process.build(self.config, self.store, ports))
         self.alarm.engine.evaluator.faults.handler = lambda name, _: self.faults.append(name)
         self._outbox = self.alarm.jobs["outbox"].__self__
-        self._outbox._jitter = lambda: 0.0
-        self._workers = [_DestinationWorker(self._outbox, each) for each in self._outbox._destinations]
+        self._outbox.jitter = lambda: 0.0
+        self._workers = [self._outbox.build_worker(each) for each in self._outbox._destinations]
         self.feed.idle.clear()
         await self._engine_stack.enter_async_context(running(self.alarm.engine.run()))
         await asyncio.wait_for(self.feed.idle.wait(), 60)
@@ -153,7 +152,7 @@ class Site:
             pending = await self.store.run(self.store.pending_counts)
             for worker in (each for each in self._workers if each._destination.name in pending):
                 async with asyncio.TaskGroup() as deliveries:
-                    await worker._start_due(deliveries)
+                    await worker.start_due(deliveries)
 
     async def act(self, kind, subject, **fields):
         """Apply an operator's action."""

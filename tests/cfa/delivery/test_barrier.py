@@ -18,7 +18,7 @@ UNRELATED = Mute(
 GROUPS, DESTINATION = "cfa.detectors.checks.groups.IncidentGroups", "cfa.delivery.destinations"
 PLACES = {
     "assigning": ([f"{GROUPS}._assign"], lambda _, alert, *__: alert.service),
-    "relating": ([f"{GROUPS}._related_to"], lambda _, alerts: alerts[0].service),
+    "relating": (["cfa.detectors.checks.groups.CommonCause"], lambda alerts, _: alerts[0].service),
     "describing": (
         ["cfa.detectors.checks.describe.IncidentWriter.details"],
         lambda _, alerts, ended=(): [*alerts, *ended][0].service,
@@ -37,9 +37,9 @@ PLACES = {
     ),
     "mute matching": (["cfa.incidents.silence.Mute.covers"], lambda _, scope: scope.get("service", "")),
     "routing": (["cfa.delivery.routes._matches"], lambda _, incident, *__: incident.services),
-    "claiming": (["cfa.delivery.owed.Tracked.claims"], lambda tracked, *_: tracked.incident.services),
-    "comparing": (["cfa.delivery.planning.compare"], lambda position, _: position.alert.service),
-    "narrowing": (["cfa.delivery.envelope.narrowed"], lambda incident, *_: incident.services),
+    "escalating": (["cfa.delivery.planning.current_routings"], lambda tracked, *_: tracked.incident.services),
+    "comparing": (["cfa.delivery.planning.compare"], lambda facts, _: facts.alert.service),
+    "narrowing": (["cfa.delivery.shown_incident.narrowed"], lambda incident, *_: incident.services),
 }
 """The functions that raise, and how to find the services in their arguments."""
 

@@ -11,12 +11,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cfa.config import Destination
-from cfa.delivery import outbox as outbox_module
+from cfa.delivery import worker
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.outbox import RESEND_RESOLVED_SECONDS, Outbox
+from cfa.delivery.outbox import Outbox
 from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, Pacer, retry_at
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
+from cfa.delivery.worker import RESEND_RESOLVED_SECONDS
 from cfa.detectors.rules.failing_destinations import backlog_of
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification
@@ -51,7 +52,7 @@ async def test_each_incidents_messages_arrive_in_order_although_attempts_fail(tm
 
 async def test_a_hanging_destination_delays_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its attempts end at their deadline."""
-    monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.05)
+    monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.05)
     hole, place = FakeDestination("hole", hangs=True), FakeDestination("log")
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("log", "hole"), "local"), *STORY)
@@ -59,7 +60,7 @@ async def test_a_hanging_destination_delays_no_other(tmp_path: Path, monkeypatch
             await eventually(lambda: len(place.taken) == 5, 2)
             await eventually(lambda: any("no answer" in (page["last_error"] or "") for page in store.pages(0.0)), 5)
             assert store.pending_counts() == {"hole": 5}
-    assert hole.most_at_once <= outbox_module.MAX_IN_FLIGHT
+    assert hole.most_at_once <= worker.MAX_IN_FLIGHT
 
 
 async def test_an_exception_in_a_destination_is_a_failed_delivery(tmp_path: Path) -> None:
@@ -106,7 +107,7 @@ async def test_open_incidents_are_refreshed_until_they_end(tmp_path: Path) -> No
 
 async def test_a_slow_receiver_gets_a_page_once_and_delays_no_other_page(tmp_path: Path, monkeypatch: Any) -> None:
     """Until it responds, the page is neither sent again nor counted as delivered."""
-    monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.02)
+    monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.02)
 
     class Slow(FakeDestination):
         answers = asyncio.Event()
@@ -158,7 +159,7 @@ async def test_the_part_of_a_batch_that_arrived_is_not_sent_again(tmp_path: Path
 
 async def test_losing_the_lease_cancels_deliveries_in_flight(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The other engine sends from then on, so a hanging attempt must end before its timeout."""
-    monkeypatch.setattr(outbox_module, "UNANSWERED_SECONDS", 0.02)
+    monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.02)
     place, left = FakeDestination("hook", hangs=True), [9.0]
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"))

@@ -1,6 +1,7 @@
 """The status is not OK during a page, whichever detector opened it."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from prometheus_client import CollectorRegistry
@@ -46,6 +47,6 @@ async def test_a_page_of_the_counter_pipeline_is_an_alarm(tmp_path, severity, st
     incident, evaluator = replace(evaluated(FAILING).incidents()[0], severity=severity), evaluated(HEALTHY)
     with StateStore(tmp_path / "state") as store:
         engine = await Engine.open(CONFIG, store, object(), lambda _: evaluator, ("log",), clock=lambda: evaluator.at)
-        engine.counter_incidents = lambda: [incident]
+        engine.counter_pipeline = SimpleNamespace(open_incidents=lambda: [incident])
         api = Api(engine, store, CfaMetrics(engine, Outbox(store, ())), CollectorRegistry())
         assert api.current_status()["state"] == state

@@ -23,5 +23,5 @@ def test_a_list_covers_each_of_its_services(value, covered):
 
 
 def test_a_rename_reaches_into_a_list():
-    renamed = with_current_names({"scope": {"service": "blog,shop"}}, Renames({"shop": "market"}))
+    renamed = with_current_names({"scope": {"service": "blog,shop"}}, Mute, Renames({"shop": "market"}))
     assert renamed == {"scope": {"service": "blog,market"}}

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -22,10 +23,11 @@ from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue
 from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
+from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
-from cfa.incidents.triage import Evidence, Triage
+from cfa.incidents.triage import Triage
 from cfa.state.database import Commit, StateStore
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.series import FeedEntry
@@ -121,7 +123,7 @@ class TriageRig:
 
     def step(self, at: float, *events: IncidentEvent) -> list[tuple[str, str | None]]:
         """Return the events that leave triage at this second, each with the kind of its message."""
-        return self.deliver(self.triage.process_events(events, EPOCH + at))
+        return self.deliver(self.triage.process_events(events) + self.triage.review_all(EPOCH + at))
 
     def deliver(self, events: Iterable[IncidentEvent]) -> list[tuple[str, str | None]]:
         """Pass events to the destination, and return each with the kind of its message."""
@@ -342,7 +344,9 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
         async def acted() -> None:
             woken.append(len(store.actions_after(0)))
 
-        engine.counter_incidents, engine.on_action = lambda: [table], acted
+        engine.counter_pipeline = SimpleNamespace(
+            open_incidents=lambda: [table], apply_actions=acted, is_quiet=lambda _: False
+        )
         task = asyncio.ensure_future(engine.run())
 
         async def act(kind: Any, subject: str, text: str = "") -> str | None:
@@ -381,7 +385,7 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
 async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> None:
     with StateStore(tmp_path / "s") as store:
         engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
-        engine.counter_incidents = lambda: [incident("table", scope={"table": "orders"})]
+        engine.counter_pipeline = SimpleNamespace(open_incidents=lambda: [incident("table", scope={"table": "orders"})])
         registry = CollectorRegistry()
         outbox = Outbox(store, ())
         api = Api(engine, store, CfaMetrics(engine, outbox), registry)

@@ -13,6 +13,7 @@ from canary.schedule.plan import cells
 from cfa.delivery.build import build_destinations
 from cfa.incidents.notification import Notification
 from cfa.messages.labels import alert_labels
+from cfa.state.older_notifications import complete_older
 from cluster.config.topology import build
 from cluster.faults.fault import Fault
 from fivenines.cli import app
@@ -80,8 +81,10 @@ async def test_equal_incidents_of_two_regions_stay_two_at_the_receiver(tmp_path:
         ]
         for config, _ in stacks(f"state_dir: {tmp_path}\ncfa: {json.dumps({'destinations': places})}")[:2]:
             labels = alert_labels(incident(), config.cfa.region)
-            page = Notification(
-                incident=incident(), notify="trigger", n=1, destination="", at=EPOCH, reason="", labels=labels
+            page = complete_older(
+                Notification(
+                    incident=incident(), notify="trigger", n=1, destination="", at=EPOCH, reason="", labels=labels
+                )
             )
             for place in build_destinations(config.cfa)[1:]:
                 await place.send(page, EPOCH)

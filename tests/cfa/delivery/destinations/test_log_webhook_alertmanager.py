@@ -22,6 +22,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
 from cfa.messages.labels import alert_labels
 from cfa.messages.message import MessageContext
+from cfa.state.older_notifications import complete_older
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, serving
 from tests.ports import free_port
 
@@ -31,8 +32,16 @@ CONTEXT = MessageContext(CONSOLE)
 
 def notification(word: Any = "trigger", n: int = 1, one: Incident | None = None, at: float = EPOCH) -> Notification:
     about = one or incident()
-    return Notification(
-        incident=about, notify=word, n=n, destination="x", at=at, reason="evidence", labels=alert_labels(about, "local")
+    return complete_older(
+        Notification(
+            incident=about,
+            notify=word,
+            n=n,
+            destination="x",
+            at=at,
+            reason="evidence",
+            labels=alert_labels(about, "local"),
+        )
     )
 
 

@@ -205,7 +205,7 @@ class Story:
 
     def pager_events(self, destination: str) -> list[tuple[str, int]]:
         """Return each action in a pager, with its second."""
-        return [(event.action, int(sent.at - START)) for sent in self.to(destination) for event in sent.pager_events]
+        return [(event.action, int(sent.at - START)) for sent in self.to(destination) for event in sent.events]
 
     def text(self, sent: Notification) -> str:
         """Return a message as people read it."""

@@ -124,7 +124,7 @@ def test_a_renamed_service_keeps_its_record(is_acknowledged):
     story.run(15)
     assert story.kinds("webhook") == [*before, "resolve"]
     page, *_, end = story.to("pagerduty")
-    assert (end.pager_events, end.labels) == ((("resolve", ""),), page.labels)
+    assert (end.events, end.labels) == ((("resolve", ""),), page.labels)
     assert end.incident.services == ("blog", "market")
 
 

@@ -56,7 +56,7 @@ def test_a_job_that_follows_a_service_pages_only_if_its_next_run_fails_too(next_
 
     end = ("resolve", "recovered") if next_run == "success" else ("trigger", "outlasted_cause")
     assert [(sent.notify, sent.reason) for sent in about_job("webhook")] == [("update", "follows"), end]
-    assert [sent.pager_events for sent in about_job("pagerduty")] == [(("trigger", ""),)] * (next_run == "fail")
+    assert [sent.events for sent in about_job("pagerduty")] == [(("trigger", ""),)] * (next_run == "fail")
     assert story.messages("backup-webhook") == [
         ("trigger", 60),
         ("resolve" if next_run == "success" else "update", 660),

@@ -1,0 +1,185 @@
+"""Gather the facts by which each alert of an incident is compared at one destination (pure).
+
+The main question is whether an alert needs a page of its own. It does not if it can *share* the destination's page
+for another service of the incident, or if the destination was paged for a service that it needs.
+"""
+
+from typing import NamedTuple
+
+from cfa.config.hours import is_within
+from cfa.delivery.comparison import BY_ROUTE, AlertFacts
+from cfa.delivery.owed import what_is_owed
+from cfa.delivery.tracked import PlanningContext, TrackedIncident
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.needed_tables import services_of
+from cfa.incidents.notification import Reported
+from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.marks import NEVER
+
+MERGE_SECONDS = 10.0
+"""News this close together share a message: a service that was named while pending, and several recoveries."""
+UPDATE_SECONDS = 60.0
+"""The least time between a message and an update that only says that other checks of a service fail."""
+
+
+class _Page(NamedTuple):
+    """A page that the destination has, and the alert that it is for."""
+
+    told: Reported
+    alert: AlertStatus
+
+
+def gather_facts(context: PlanningContext) -> dict[str, AlertFacts]:
+    """Return the facts of each alert that the destination is owed or was told of, by service."""
+    latest_page = _latest_page(context)
+    services = dict.fromkeys((*context.routings, *context.record.told))
+    return {service: _facts_of(context, service, latest_page) for service in services}
+
+
+def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None) -> AlertFacts:
+    tracked = context.tracked
+    # A service is taken out of its incident if its failure was a false alarm. Its alert has then ended.
+    alert = tracked.alerts.get(service) or AlertStatus(service=service, phase="ended")
+    told = context.record.told.get(service)
+    routing = context.routings.get(service)
+
+    failing_at = tracked.failing_at(service)
+    was_just_named = False
+    shared_page = None
+    has_page_for_cause = False
+    if told and told.is_open and told.pages == alert.pages:
+        # The alert needs no announcing. Its checks may fail one after another, which is at most one update a minute.
+        if context.now - context.record.sent_at < UPDATE_SECONDS:
+            failing_at = told.failing_at
+    else:
+        was_just_named = _was_just_named(context, alert)
+        has_page_for_cause = _has_page_for_cause(context, alert)
+        if latest_page and _may_share(context, alert, latest_page, was_just_named=was_just_named):
+            shared_page = latest_page.told
+
+    return AlertFacts(
+        alert=alert,
+        owed=what_is_owed(tracked.incident, alert, routing),
+        routing=routing,
+        told=told,
+        failing_at=failing_at,
+        shared_page=shared_page,
+        was_just_named=was_just_named,
+        has_page_for_cause=has_page_for_cause,
+        is_reminder_due=told is not None and _is_reminder_due(context, alert, told),
+        is_after_hours=_is_after_hours(context, service),
+    )
+
+
+# --- Sharing a page ---
+
+
+def _latest_page(context: PlanningContext) -> _Page | None:
+    """Return the destination's latest page in the incident that is still current, if possible for an unmuted alert."""
+    pages = []
+    for told in context.record.open:
+        alert = context.tracked.alerts.get(told.service)
+        if alert and alert.pages > 0 and told.has_page and told.pages == alert.pages:
+            pages.append(_Page(told, alert))
+    return max(pages, key=lambda page: (page.alert.is_firing_unmuted, page.told.page_sent_at), default=None)
+
+
+def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was_just_named: bool) -> bool:
+    """Return whether another alert's page can stand for this one's, so that an update will do."""
+    # Nobody is still looking at the page of a service that has recovered or was silenced.
+    if not page.alert.is_firing_unmuted and not was_just_named:
+        return False
+    # Whoever has acknowledged a page answers only for the services that they knew of.
+    if _may_be_acknowledged(context, alert, page) and alert.is_firing_unmuted and not _is_known(context, alert):
+        return False
+    return _is_part_of_same_failure(context.tracked, alert, page)
+
+
+def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Page) -> bool:
+    if page.alert.is_acknowledged:
+        return True
+    # A pager does not report acknowledgements. One is assumed if a reload routes an alert there long after it fired.
+    is_pager = context.destination in context.routes.pagers
+    is_routed_here = context.routings.get(alert.service) == BY_ROUTE
+    return is_pager and is_routed_here and context.at - alert.changed_at > MERGE_SECONDS
+
+
+def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
+    """Return whether the destination has heard of the alert, or its latest message listed the service as its own."""
+    if context.record.open_alert(alert.service):
+        return True
+    last = context.record.last
+    if last is None:
+        return False
+    listed = last.services or [part.service for part in last.incident.affected if part.until is None]
+    return any(context.inventory.renames.name(name) == alert.service for name in listed)
+
+
+def _is_part_of_same_failure(tracked: TrackedIncident, alert: AlertStatus, page: _Page) -> bool:
+    """Return whether the alert's failure began before the page, or may have."""
+    part = tracked.parts.get(alert.service)
+    if part is None:
+        return False
+    # A page after a mute, a restore or the recovery of a cause is due for a reason that the other page did not give.
+    if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
+        return False
+    # Grouping put it into this incident, and has found that it may have begun before the page.
+    if not part.returns and not alert.causes:
+        return True
+    # A return or a follower joins an incident at any time. Of the page's two times, only the alert's follows a clock
+    # that was set back.
+    began_at = part.returns.since if part.returns else part.since or NEVER
+    return began_at <= min(page.told.page_sent_at, page.alert.changed_at)
+
+
+def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
+    """Return whether the latest message named the service while it was pending, a moment before its alert fired."""
+    last = context.record.last
+    if last is None or not alert.is_firing_unmuted or alert.changed_at - last.at > MERGE_SECONDS:
+        return False
+    pending = (part.service for part in last.incident.affected if part.state == "pending")
+    return any(context.inventory.renames.name(name) == alert.service for name in pending)
+
+
+# --- Needed services ---
+
+
+def _has_page_for_cause(context: PlanningContext, alert: AlertStatus) -> bool:
+    """Return whether this destination has an open page for one of the alert's causes, in any incident.
+
+    If the database's page went to another team, the shop's team still needs its own.
+    """
+    causes = {cause.service for cause in alert.causes}
+    if not causes:
+        return False
+    for other in context.all_incidents.values():
+        record = other.records.get(context.destination)
+        if record is None:
+            continue
+        for told in record.open:
+            paged = other.alerts.get(told.service)
+            if paged and told.has_page and causes & services_of(other.incident, paged, context.inventory):
+                return True
+    return False
+
+
+# --- Time ---
+
+
+def _is_reminder_due(context: PlanningContext, alert: AlertStatus, told: Reported) -> bool:
+    incident = context.tracked.incident
+    interval = context.inventory.remind_seconds_of(incident.service_of(alert))
+    if not interval or incident.is_test or not told.awaits_acknowledgement:
+        return False
+    if context.now - max(told.at, told.reminded_at) < interval:
+        return False
+    # An alert stays open while its recovery is watched. Nobody is reminded of that.
+    return context.is_failing(incident, alert.service)
+
+
+def _is_after_hours(context: PlanningContext, service: str) -> bool:
+    tracked = context.tracked
+    if tracked.incident.severity != "ticket":
+        return False
+    hours = context.routes.ticket_hours(context.destination, tracked.incident, tracked.parts.get(service))
+    return bool(hours) and not any(is_within(each, context.at, context.inventory.time_zone) for each in hours)

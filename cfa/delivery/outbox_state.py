@@ -1,0 +1,69 @@
+"""Hold what the outbox's workers share with each other, and with the monitor and the metrics (shell)."""
+
+import math
+import random
+import time
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from cfa.delivery.destinations.port import MAX_RETRY_AFTER_SECONDS
+from cfa.delivery.time_to_page import TimeToPage
+from cfa.incidents.notification import Notification, PendingNotification
+from cfa.state.database import StateStore
+
+
+class WaitingTimes(NamedTuple):
+    """When a pending notification was created, and when it is next due, on the monotonic clock."""
+
+    created_at: float
+    next_at: float
+
+
+@dataclass(kw_only=True)
+class OutboxState:
+    """The outbox's dependencies, and the results of its deliveries. It outlives a worker that is restarted."""
+
+    store: StateStore
+    names: tuple[str, ...]
+    """The names of the destinations."""
+    clock: Callable[[], float] = time.time
+    monotonic: Callable[[], float] = time.monotonic
+    jitter: Callable[[], float] = random.random
+    lease_seconds_left: Callable[[], float] = lambda: math.inf
+    """Return for how long this engine remains the active one of its pair."""
+    sign: Callable[[Notification], Notification] = lambda notification: notification
+    """Return a notification with its acknowledgement link."""
+
+    outcomes: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """The number of attempts by destination and outcome."""
+    delivered_at: dict[str, float] = field(default_factory=dict)
+    """The time of each destination's last successful delivery, including notifications that were sent again."""
+    remarks: dict[str, str | None] = field(default_factory=dict)
+    """For each destination, the problem (such as a rejected recipient) with its last partly successful delivery."""
+    permanently_rejected: set[int] = field(default_factory=set)
+    """The outbox numbers of the notifications that their destination has rejected permanently."""
+    waiting_times: dict[int, WaitingTimes] = field(default_factory=dict)
+    """The times of the pending notifications, by outbox number. The database has only times of day, which may step."""
+    time_to_page: TimeToPage = field(default_factory=TimeToPage)
+
+    async def waiting(self, destination: str) -> list[PendingNotification]:
+        """Return a destination's pending notifications, with their times on the monotonic clock."""
+        pending = []
+        for row in await self.store.run(self.store.waiting, destination):
+            if row.number not in self.waiting_times:
+                self.waiting_times[row.number] = self._on_monotonic_clock(row)
+            times = self.waiting_times[row.number]
+            pending.append(replace(row, created_at=times.created_at, next_at=times.next_at))
+        return pending
+
+    def _on_monotonic_clock(self, row: PendingNotification) -> WaitingTimes:
+        at = self.clock()
+        now = self.monotonic()
+        age = max(0.0, at - row.created_at)
+        wait = row.next_at - at
+        # No retry waits this long, so the clock was set back. The page must not wait for it to catch up.
+        if wait > MAX_RETRY_AFTER_SECONDS:
+            wait = 0.0
+        return WaitingTimes(created_at=now - age, next_at=now + wait)

@@ -1,0 +1,182 @@
+"""Pack the steps of an incident's alerts into one notification for one destination (pure)."""
+
+from dataclasses import replace
+from typing import NamedTuple
+
+import msgspec
+
+from cfa.delivery.comparison import ACKNOWLEDGED, BY_ROUTE, CHANGED, Routing, Steps, services_still_open
+from cfa.delivery.pager import OPEN_PAGE, held_after, pager_events
+from cfa.delivery.record import Record
+from cfa.delivery.tracked import PlanningContext
+from cfa.incidents.alert_status import RESTORED
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
+from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification, NotificationKind, PagerEvent, Reported
+from cfa.messages.labels import alert_labels
+from cfa.messages.titles import title_of
+from fivenines_core.model.formatting import duration
+from fivenines_core.wire.flapping import RETURNED
+
+_ANNOUNCING_REASONS = (RETURNED, JOINED, FOLLOWS)
+"""The reasons of the updates that stand for a page."""
+_ANY_OTHER_REASON = "*"
+_REASONS_BY_IMPORTANCE = (*_ANNOUNCING_REASONS, ACKNOWLEDGED, _ANY_OTHER_REASON, CHANGED, REMINDER)
+"""Of several reasons for an update, the message gives the first."""
+
+
+class Heading(NamedTuple):
+    """The kind and the reason of a message. Without a ``reason``, it gives the incident's own."""
+
+    kind: NotificationKind
+    reason: str = ""
+
+
+def choose_heading(context: PlanningContext, steps: Steps) -> Heading | None:
+    """Return the heading of the one message that carries all steps, or None if none is due."""
+    if heading := _heading_of_steps(context.record, steps):
+        return heading
+    if _is_correction_due(context):
+        return Heading("resolve")
+    return None
+
+
+def _heading_of_steps(record: Record, steps: Steps) -> Heading | None:
+    due = [step for step in steps.values() if step.kind]
+    if not due:
+        return None
+    for step in due:
+        if step.kind in ("trigger", "ticket"):
+            return Heading(step.kind, step.reason)
+    has_only_tickets = all(told.stage == "ticket" for told in record.open)
+    if not services_still_open(steps):
+        return Heading("ticket" if has_only_tickets else "resolve")
+    # A ticket about several services is closed when the last has recovered, and has no updates until then.
+    if has_only_tickets and all(step.kind == "resolve" for step in due):
+        return None
+    return Heading("update", min((step.reason for step in due), key=_importance))
+
+
+def _importance(reason: str) -> int:
+    return _REASONS_BY_IMPORTANCE.index(reason if reason in _REASONS_BY_IMPORTANCE else _ANY_OTHER_REASON)
+
+
+def _is_correction_due(context: PlanningContext) -> bool:
+    """Return whether a page that was resolved as a real outage has since proved to be a false alarm."""
+    last = context.record.last
+    if last is None or last.notify != "resolve":
+        return False
+    return context.tracked.incident.closed_reason == CENTRE_CUT_OFF and last.incident.closed_reason != CENTRE_CUT_OFF
+
+
+def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incident) -> Notification:
+    """Return the notification for these steps, about the incident as it is to be ``shown``."""
+    record = context.record
+    if heading.kind == "trigger":
+        steps = _with_followers_paged(steps)
+    events = pager_events(record, heading.kind, heading.reason, steps, context.tracked.alerts)
+    announces = tuple(
+        service
+        for service, step in steps.items()
+        if step.kind == "trigger" or (step.kind and step.reason in _ANNOUNCING_REASONS)
+    )
+    routing = _routing_to_explain(context, steps, announces)
+    reason, remark = _reason_and_remark(context, heading.reason or shown.closed_reason or shown.reason, routing)
+    continued = _continued_message(record, heading.kind, shown)
+    return Notification(
+        incident=replace(shown, alerts=()),
+        notify=heading.kind,
+        n=_next_number(record, heading.kind, shown),
+        destination=context.destination,
+        at=context.at,
+        reason=reason,
+        labels=continued.labels if continued else alert_labels(shown, context.region),
+        title=continued.title if continued else title_of(shown, context.inventory),
+        origin=_origin(context, routing),
+        remark=remark,
+        announces=announces,
+        services=_services_for_link(context, steps, shown),
+        events=events,
+        told=tuple(_once_sent(context, step.told, reason, events) for step in steps.values() if step.told),
+        held=held_after(record.held, events),
+    )
+
+
+def _with_followers_paged(steps: Steps) -> Steps:
+    """Return the steps of a page. A follower that is first named in a page has had its page, and needs no later one."""
+    steps = dict(steps)
+    for service, step in steps.items():
+        if step.told and step.kind and step.reason == FOLLOWS:
+            steps[service] = step._replace(told=msgspec.structs.replace(step.told, stage="page"))
+    return steps
+
+
+def _routing_to_explain(context: PlanningContext, steps: Steps, announces: tuple[str, ...]) -> Routing:
+    """Return the way by which the message's new alerts have come here. A follow-up needs no explanation."""
+    new_services = list(announces)
+    if not announces and not context.record.open:
+        new_services = [service for service, step in steps.items() if step.kind]
+    for service in new_services:
+        if service in context.routings:
+            return context.routings[service]
+    return BY_ROUTE
+
+
+def _reason_and_remark(context: PlanningContext, reason: str, routing: Routing) -> tuple[str, str]:
+    """Return a message's reason, and the sentence that tells somebody outside the routes why they get it."""
+    if routing.origin == "escalation":
+        remark = f"Escalated to you: nobody has acknowledged this within {duration(routing.after_seconds)}."
+        return f"not acknowledged within {routing.after_seconds:g} s", remark
+    if routing.origin == "fallback":
+        failing = routing.failing_destination
+        remark = f"Sent to you because {context.inventory.destination_title(failing)} has not accepted it."
+        return f"{reason} (second route: {failing} has not taken it)", remark
+    return reason, ""
+
+
+def _origin(context: PlanningContext, routing: Routing) -> str | None:
+    if routing != BY_ROUTE:
+        return routing.origin
+    if context.destination in context.tracked.routed:
+        return None
+    return "follow"
+
+
+def _continued_message(record: Record, kind: NotificationKind, shown: Incident) -> Notification | None:
+    """Return the earlier message whose labels and title this one keeps, so that receivers see the same alert."""
+    last = record.last
+    if last is None:
+        return None
+    # A ticket and a page are different alerts.
+    if (last.notify == "ticket") != (kind == "ticket"):
+        return None
+    # After an all-clear, the same services continue the old alert, and others begin a new one.
+    if record.open or last.incident.services == shown.services:
+        return last
+    return None
+
+
+def _next_number(record: Record, kind: NotificationKind, shown: Incident) -> int:
+    number = record.counts[kind] + 1
+    # Receivers know ticket 1 as the one that opens, so the closed ticket of a missed outage begins at 2.
+    if kind == "ticket" and shown.state == "closed":
+        return max(number, 2)
+    return number
+
+
+def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) -> tuple[str, ...]:
+    """Return the services that the message's link may acknowledge, or none if it may acknowledge all."""
+    # A pending alert counts, because it may have paged by the time that somebody follows the link.
+    not_ended = {service for service, alert in context.tracked.alerts.items() if alert.phase != "ended"}
+    own = not_ended & {*services_still_open(steps), *context.routings}
+    if shown.state == "closed" or own == not_ended:
+        return ()
+    return tuple(sorted(own))
+
+
+def _once_sent(context: PlanningContext, told: Reported, reason: str, events: tuple[PagerEvent, ...]) -> Reported:
+    """Return what the destination knows of an alert, with what the message as a whole does for it."""
+    if OPEN_PAGE in events and told.awaits_acknowledgement:
+        return msgspec.structs.replace(told, woken_for=context.tracked.alerts[told.service].returns)
+    if reason in (REMINDER, RESTORED):
+        return msgspec.structs.replace(told, reminded_at=context.now)
+    return told

@@ -1,0 +1,52 @@
+"""Write a page or its end without the usual rules, for when comparing or packing has raised an exception (pure).
+
+The message shows the whole incident, and shares no page. It depends on as little code as possible.
+"""
+
+from cfa.delivery.pager import OPEN_PAGE, close_all
+from cfa.delivery.tracked import PlanningContext
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.notification import PAGE_SUFFIX, Notification, NotificationKind, Reported
+from cfa.messages.labels import alert_labels
+
+
+def plain_message(context: PlanningContext) -> Notification | None:
+    """Return a page if the destination lacks one, or the end of an incident that it has heard of, or else None."""
+    incident = context.tracked.incident
+    record = context.record
+    paging = _paging_alerts(context)
+    announced = {told.service for told in record.open if told.stage != "ticket"}
+
+    kind: NotificationKind
+    held: tuple[str, ...]
+    if any(alert.service not in announced for alert in paging):
+        kind = "trigger"
+        # A trigger for an open alert wakes nobody, so the pager's old alerts are closed first.
+        events = (*close_all(record.held), OPEN_PAGE)
+        held = (PAGE_SUFFIX,)
+    elif record.open and incident.state == "closed":
+        kind = "resolve"
+        events = close_all(record.held)
+        held = ()
+    else:
+        return None
+
+    return Notification(
+        incident=incident,
+        notify=kind,
+        n=record.counts[kind] + 1,
+        destination=context.destination,
+        at=context.at,
+        reason=incident.closed_reason or incident.reason,
+        labels=record.last.labels if record.last else alert_labels(incident, context.region),
+        announces=tuple(alert.service for alert in paging),
+        events=events,
+        told=tuple(Reported(alert.service, "page", context.now, alert.pages, alert.changes) for alert in paging),
+        held=held,
+    )
+
+
+def _paging_alerts(context: PlanningContext) -> list[AlertStatus]:
+    alerts = context.tracked.alerts
+    owed = [alerts[service] for service in context.routings if service in alerts]
+    return [alert for alert in owed if alert.is_firing_unmuted and alert.has_paged]

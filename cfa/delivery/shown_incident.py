@@ -1,0 +1,100 @@
+"""Choose the services that a message shows: the destination's own, and the cause that they share (pure)."""
+
+from dataclasses import replace
+
+from cfa.delivery.comparison import Steps, services_still_open
+from cfa.delivery.tracked import PlanningContext
+from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowledged
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
+from cfa.incidents.lifecycle import close_incident
+from cfa.incidents.notification import NotificationKind
+from cfa.messages.narrowing import narrowed
+
+
+def shown_incident(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:
+    """Return the ``incident`` as the destination should see it in a message of this ``kind``."""
+    # A service that recovered here a while ago may be down again in another incident. It must not be called healthy.
+    failing_elsewhere = _failing_in_other_incidents(context)
+    steps = {
+        service: step
+        for service, step in steps.items()
+        if step.kind or step.stays_open or service not in failing_elsewhere
+    }
+    if services_still_open(steps):
+        return _shown_while_open(context, incident, steps, kind)
+    return _shown_at_end(context, incident, steps)
+
+
+def _failing_in_other_incidents(context: PlanningContext) -> set[str]:
+    services = set()
+    for other in context.all_incidents.values():
+        if other is not context.tracked and other.incident.severity == "page":
+            services |= {service for service, alert in other.alerts.items() if alert.phase != "ended"}
+    return services - {WHOLE_INCIDENT}
+
+
+def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:
+    shown = set()
+    for service, alert in context.tracked.alerts.items():
+        # The destination has not been told of these, but they help to understand the failure.
+        is_own_and_pending = service in context.routings and alert.phase == "pending"
+        if (is_own_and_pending or service == incident.cause) and not alert.muted_by:
+            shown.add(service)
+
+        step = steps.get(service)
+        if step is None:
+            continue
+        if step.kind:
+            is_shown = True
+        elif kind == "trigger":
+            # Besides its news, a page names only what fails now.
+            is_shown = step.stays_open and alert.is_firing_unmuted and context.is_failing(incident, service)
+        else:
+            has_ended_earlier = step.told is not None and alert.phase == "ended"
+            is_shown = step.stays_open or has_ended_earlier
+        if is_shown:
+            shown.add(service)
+
+    acknowledged = _acknowledgement_here(context, steps)
+    return replace(
+        narrowed(incident, shown, context.at),
+        acknowledged_at=acknowledged.acknowledged_at if acknowledged else None,
+        acknowledged_by=acknowledged.acknowledged_by if acknowledged else None,
+    )
+
+
+def _acknowledgement_here(context: PlanningContext, steps: Steps) -> AlertStatus | None:
+    """Return the alert that was acknowledged last, if all that this destination has to take are acknowledged."""
+    alerts = []
+    for service, step in steps.items():
+        # A service that was only named, as the follower of another, needs no acknowledgement.
+        if step.told is None or step.told.stage in ("resolved", "named"):
+            continue
+        if step.told.stage != "acknowledged":
+            return None
+        alerts.append(context.tracked.alerts[service])
+    return last_acknowledged(alerts)
+
+
+def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) -> Incident:
+    """Return the incident with the services that end now, and the earlier ones that ended in the same way.
+
+    A message says either that its services have recovered, or that they were closed without a recovery.
+    """
+    alerts = context.tracked.alerts
+    parts = context.tracked.parts
+    ended = [service for service in steps if service in alerts and alerts[service].phase == "ended"]
+
+    # All that the destination had heard of was a false alarm, and is no longer in the incident.
+    last = context.record.last
+    if last and not any(steps[service].told for service in ended):
+        return close_incident(last.incident, context.at, CENTRE_CUT_OFF).incident
+
+    ending_now = [service for service in ended if steps[service].kind] or ended
+    recovery_states = {parts[service].has_recovered for service in ending_now if service in parts}
+    shown = set()
+    for service in ended:
+        was_muted_throughout = steps[service].told is None and alerts[service].muted_by
+        if service in parts and parts[service].has_recovered in recovery_states and not was_muted_throughout:
+            shown.add(service)
+    return narrowed(incident, shown, context.at)

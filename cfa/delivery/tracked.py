@@ -1,0 +1,64 @@
+"""Hold what the planner knows of one incident, and of one destination while it plans for it (pure)."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+
+from cfa.delivery.comparison import Routing
+from cfa.delivery.record import Record
+from cfa.delivery.routes import Routes
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.incident import Incident, alerts_of
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.incident import AffectedService
+
+IsFailing = Callable[[Incident, str], bool]
+"""A function that says whether the alert of a service in an incident fails at this moment."""
+Routings = dict[str, dict[str, Routing]]
+"""For each destination, the services whose alerts it is owed, and by which way."""
+
+
+@dataclass(slots=True)
+class TrackedIncident:
+    """An incident's latest version, with its ``alerts`` and ``parts`` by service."""
+
+    incident: Incident
+    alerts: dict[str, AlertStatus] = field(default_factory=dict)
+    parts: dict[str, AffectedService] = field(default_factory=dict)
+    routed: Routings = field(default_factory=dict)
+    """The destinations of its alerts by the routes alone, without fallbacks and escalations."""
+    records: dict[str, Record] = field(default_factory=dict)
+    """What each destination was told."""
+
+    def update(self, incident: Incident) -> None:
+        """Take a new version of the incident."""
+        self.alerts = {alert.service: alert for alert in alerts_of(incident)}
+        self.parts = {part.service: part for part in incident.affected}
+        self.incident = incident
+
+    def failing_at(self, service: str) -> str:
+        """Return the checks, zone and address at which a service fails, as a text to compare with an earlier one."""
+        part = self.parts.get(service)
+        if part is None:
+            return ""
+        return " ".join((*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanningContext:
+    """Everything that goes into the next message about one incident to one destination."""
+
+    tracked: TrackedIncident
+    destination: str
+    record: Record
+    routings: Mapping[str, Routing]
+    """The services whose alerts the destination is owed now, and by which way."""
+    at: float
+    """The time of day, for the message."""
+    now: float
+    """The time on the clock for waiting, which does not follow a step of the time of day."""
+
+    all_incidents: Mapping[str, TrackedIncident]
+    is_failing: IsFailing
+    routes: Routes
+    inventory: Inventory
+    region: str

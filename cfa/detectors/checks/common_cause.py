@@ -1,0 +1,51 @@
+"""Decide whether the outages of several services have a common cause, so that they can share one page (pure)."""
+
+from collections.abc import Sequence
+
+from cfa.detectors.checks.alert import Alert
+from cfa.incidents.triaged import TriagedIncident
+from fivenines_core.model.inventory import Inventory
+
+SAME_TIME_SECONDS = 10.0
+"""Outages that begin this close together are taken to have one cause."""
+FIRST_PROBE_SECONDS = 120.0
+"""An outage may have begun before a page if it was not seen healthy since, and its first probe failed this soon."""
+
+
+class CommonCause:
+    """What some failing alerts have in common, to compare further alerts with."""
+
+    def __init__(self, alerts: Sequence[Alert], inventory: Inventory) -> None:
+        self._inventory = inventory
+        self._services = {alert.service for alert in alerts}
+        self._needed = {name for service in self._services for name in inventory.needed_by(service)}
+        self._endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
+        self._started_at = min(alert.started_at for alert in alerts)
+
+    def is_related(self, alert: Alert) -> bool:
+        """Return whether an alert has the same start, the same address and port, or a dependency in either direction."""
+        began_together = abs(alert.started_at - self._started_at) <= SAME_TIME_SECONDS
+        shares_endpoint = not self._endpoints.isdisjoint(alert.counts.endpoints)
+        is_needed = alert.service in self._needed
+        return began_together or shares_endpoint or is_needed or self._is_follower(alert)
+
+    def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float) -> bool:
+        """Return whether an alert may join the incident of the failing ones, which has ``paged`` already.
+
+        Somebody may have acknowledged that page in a pager, so it cannot stand for an outage that began later. Only
+        the incident's first message surely woke somebody there.
+        """
+        # A follower may join at any time. It pages by itself where its cause did not, or if it outlasts that.
+        if self._is_follower(alert):
+            return True
+        if not self.is_related(alert):
+            return False
+        paged_at = paged.incident.opened_at
+        if last_healthy_at > paged_at:
+            return False
+        acknowledgements = [status.acknowledged_at for status in paged.alerts if status.acknowledged_at]
+        return alert.started_at <= min([paged_at + FIRST_PROBE_SECONDS, *acknowledgements])
+
+    def _is_follower(self, alert: Alert) -> bool:
+        """Return whether an alert's service needs one of the failing ones."""
+        return not self._services.isdisjoint(self._inventory.needed_by(alert.service))

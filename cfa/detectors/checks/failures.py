@@ -1,0 +1,69 @@
+"""Turn the failed probes in a canary's reading into the failures that alerts count (pure)."""
+
+from cfa.detectors.checks.alert import Failure, TargetKey
+from fivenines_core.model.subject import Subject
+from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
+from fivenines_core.wire.incident import FailureExample
+from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
+from fivenines_core.wire.series import Reading
+from fivenines_core.wire.steps import decode_steps
+
+
+def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[Failure]:
+    """Return the failures in a reading that arrived at ``now``, in the order of their probes."""
+    observations = [observation for observation in reading.failures if observation.outcome.is_bad]
+    if not observations:
+        observations = _without_details(reading)
+    observations.sort(key=lambda observation: observation.at)
+    is_planned = reading.series.level is Level.ATTEMPT
+    return [_to_failure(observation, subject, host, now, is_planned=is_planned) for observation in observations]
+
+
+def _without_details(reading: Reading) -> list[Observation]:
+    """Return one observation for each bad outcome. A canary whose spool is full drops the details, and keeps the counts."""
+    series = reading.series
+    return [
+        Observation(
+            at=float(reading.at),
+            endpoint=series.endpoint or "",
+            connection=series.connection or Connection.FRESH,
+            operation=series.operation,
+            table=series.table,
+            outcome=outcome,
+            reason=outcome.value,
+        )
+        for outcome, count in reading.counts.items()
+        if count and outcome.is_bad
+    ]
+
+
+def _to_failure(observation: Observation, subject: Subject, host: str, now: float, *, is_planned: bool) -> Failure:
+    attributes = observation.attributes or {}
+    # The canary's clock may be ahead, but a probe cannot have started or ended after its result arrived.
+    started_at = min(float(observation.at), now)
+    seconds = min(observation.total_ms / 1000, now - started_at)
+    example = FailureExample(
+        at=started_at,
+        host=host,
+        reason=observation.reason,
+        endpoint=subject.check,
+        operation=str(observation.operation),
+        request_id=observation.request_id,
+        address=observation.address,
+        status=observation.status,
+        detail=observation.detail,
+        asked=observation.asked,
+        body=attributes.get(BODY),
+        headers=response_headers(attributes) or None,
+        redirected_to=attributes.get(REDIRECTED_TO),
+        steps=decode_steps(attributes.get(STEPS, "")) or None,
+    )
+    return Failure(
+        target=TargetKey.of(subject),
+        location=subject.location,
+        is_planned=is_planned,
+        is_wrong_response=observation.outcome is Outcome.WRONG_ANSWER,
+        phase=str(observation.phase) if observation.phase else None,
+        example=example,
+        seconds=seconds,
+    )

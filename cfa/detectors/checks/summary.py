@@ -1,0 +1,125 @@
+"""Write the one-line summary of an incident about checks, and say how its services fail (pure)."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from cfa.detectors.checks.alert import MAX_EXAMPLES, RECOVERY_REASONS, Alert
+from cfa.messages.description import example_of, failure_phrase, on_request
+from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
+from fivenines_core.wire.incident import FailureExample, IncidentEvidence
+from fivenines_core.wire.marks import NEVER
+
+MAX_NAMES = 3
+"""A headline names this many services, and counts them if there are more."""
+MAX_LISTED_SERVICES = 20
+
+
+def total_counts(counts: Iterable[dict[str, int]]) -> dict[str, int]:
+    """Add up counts by name, and sort them with the most frequent first."""
+    total = Counter[str]()
+    for by_name in counts:
+        total.update(by_name)
+    return {name: total[name] for name in sorted(total, key=lambda name: (-total[name], name))}
+
+
+def examples_of(alerts: Sequence[Alert]) -> list[FailureExample]:
+    """Return each service's latest failure first, and then the others."""
+    return [
+        alert.counts.examples[rank]
+        for rank in range(MAX_EXAMPLES)
+        for alert in alerts
+        if rank < len(alert.counts.examples)
+    ]
+
+
+def typical_failure(alerts: Sequence[Alert]) -> FailureExample | None:
+    """Return the latest failure with the most frequent reason, from a check that still fails if there is one."""
+    examples = examples_of(alerts)
+    failing_checks = _failing_checks(alerts)
+    of_failing_checks = [example for example in examples if example.endpoint in failing_checks]
+    for reason in total_counts(alert.counts.reasons for alert in alerts):
+        if example := example_of(reason, of_failing_checks or examples):
+            return example
+    return None
+
+
+def how_it_fails(alerts: Sequence[Alert]) -> str:
+    """Return a text such as ``HTTP 500 on POST /orders``. It counts the checks only if they fail alike."""
+    typical = typical_failure(alerts)
+    if typical is None:
+        return ""
+    response = failure_phrase(typical.reason, [typical])
+    examples = examples_of(alerts)
+    failing_checks = _failing_checks(alerts)
+    fail_alike = {example.endpoint for example in examples if failure_phrase(example.reason, [example]) == response}
+    fail_otherwise = failing_checks - fail_alike
+    if any(example.endpoint in fail_otherwise for example in examples):
+        return f"{response}{on_request([typical])}, among other failures"
+    if len(failing_checks) > 1:
+        return f"{response} on {len(failing_checks)} checks"
+    return response + on_request([typical])
+
+
+def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
+    return {key.check for alert in alerts for key in alert.targets}
+
+
+def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
+    """Return who fails, where and how. The ``cause``, if there is one, is the first of the alerts."""
+    if location := alerts[0].location:
+        return f"{location} cannot reach {_names(alerts)}: {how_it_fails(alerts)}"
+    if cause is not None:
+        followers = alerts[1:]
+        verb = "fails" if len(followers) == 1 else "fail"
+        return f"{cause.service}: {how_it_fails([cause])}, and {_names(followers)} {verb} with it"
+    if "region" in scope:
+        return f"{_names(alerts)} in region {scope['region']}: {how_it_fails(alerts)}"
+    return f"{_names(alerts)}{_place(alerts, scope)}: {how_it_fails(alerts)}"
+
+
+def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
+    """Return the zone and the address to add to the services' names, where all failures have the same."""
+    addresses = set()
+    for alert in alerts:
+        for endpoint in alert.counts.endpoints:
+            # The port is left out, unless it is what tells the failing address from the service's others.
+            host = endpoint.rpartition(":")[0].strip("[]")
+            addresses.add(endpoint if endpoint == scope.get("router") else host)
+    place = ""
+    if "zone" in scope:
+        place += f", {scope['zone']}"
+    if len(addresses) == 1:
+        place += f" ({addresses.pop()})"
+    return place
+
+
+def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence) -> str:
+    """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
+
+    ``subjects`` are the alerts that the incident is about now, and ``recovered`` those that have ended before them.
+    """
+    everything = [*subjects, *recovered]
+    started_at = min(alert.started_at for alert in everything)
+    if subjects[0].ended_at is None:
+        clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(started_at)}"]
+    else:
+        outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
+        ended_at = max(alert.ended_at or NEVER for alert in subjects)
+        clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at)}"]
+
+    locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
+    clauses.append(f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}")
+    if len(subjects) > MAX_NAMES:
+        listed = ", ".join(alert.service for alert in subjects[:MAX_LISTED_SERVICES])
+        ellipsis = " …" if len(subjects) > MAX_LISTED_SERVICES else ""
+        clauses.append(f"services {listed}{ellipsis}")
+    if recovered:
+        clauses.append(f"no longer failing: {_names(recovered)}")
+    clauses += dict.fromkeys(alert.note for alert in subjects if alert.note)
+    return "; ".join(clauses)
+
+
+def _names(alerts: Sequence[Alert]) -> str:
+    if len(alerts) > MAX_NAMES:
+        return f"{len(alerts)} services"
+    return join_names(alert.service for alert in alerts)

@@ -1,0 +1,156 @@
+"""Keep one location's latest results for one check at one address, which are its *vote* (pure).
+
+A vote holds until the next result. It lapses while the location is silent, and when the next result is overdue.
+Results are ordered by the time at which their probes started. Failures carry exact times, but successes only their
+whole second, so a second with both counts as neither up nor down. If the hosts of one location disagree, the one that
+succeeds has the vote: it shows that the location can reach the target.
+"""
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from math import floor
+
+import msgspec
+
+from cfa.detectors.checks.attendance import RECONNECT_SECONDS, Attendance
+from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+GRACE_SECONDS = 3.0
+"""The time that a result may take from the end of its probe to the alarm engine."""
+
+
+@dataclass(frozen=True, slots=True)
+class Timing:
+    """The time between two probes of a target from one location, and the timeout of each.
+
+    With ``has_limited_retries``, a good result may be the last one until the next planned probe.
+    """
+
+    interval_seconds: float
+    timeout_seconds: float
+    has_limited_retries: bool = False
+
+    @property
+    def overdue_seconds(self) -> float:
+        """The age at which a result should have been replaced by the next."""
+        return self.interval_seconds + self.timeout_seconds + GRACE_SECONDS
+
+    @property
+    def unknown_seconds(self) -> float:
+        """The age at which a result says nothing about the present."""
+        return 3 * self.interval_seconds + self.timeout_seconds + GRACE_SECONDS
+
+
+class Vote(msgspec.Struct, array_like=True, gc=False):
+    """The latest results of one location, or of one of its hosts."""
+
+    host: str
+    """The host that gave the latest result."""
+    good_at: Timestamp = NEVER
+    failed_at: Timestamp = NEVER
+    failing_since: Timestamp = NEVER
+    """The start of the latest run of failures."""
+    up_since: Timestamp = NEVER
+    """The start of the latest run of successes."""
+    resumed_at: Timestamp = NEVER
+    """There have been results without a gap since this time."""
+    hosts: "dict[str, Vote] | None" = None
+    """Each host's own results, if the location has several."""
+    paused_at: Timestamp = NEVER
+    """The last success before that gap."""
+
+    @property
+    def last_at(self) -> float:
+        """The time of the latest result."""
+        return max(self.good_at, self.failed_at)
+
+    @property
+    def is_down(self) -> bool:
+        """True if the latest result is a failure."""
+        return self.good_at < floor(self.failed_at)
+
+    @property
+    def is_up(self) -> bool:
+        """True if the latest result is a success."""
+        return self.good_at > self.failed_at
+
+    def holds(self, timing: Timing, at: float) -> bool:
+        """Return whether the vote is recent enough to count."""
+        # A success lapses sooner than a failure. A location that cannot probe must not outvote one that fails.
+        max_age = timing.unknown_seconds if self.is_down else timing.overdue_seconds
+        return at - self.last_at <= max_age
+
+    def is_confirmed_up(self, timing: Timing, at: float, location: str, attendance: Attendance) -> bool:
+        """Return whether a second good result, from a probe that started ten seconds later, has followed the first.
+
+        The canary reports it only after the probes between the two have ended.
+        """
+        if not self.is_up or not self.holds(timing, at):
+            return False
+        if self.failed_at == NEVER or self.good_at - self.up_since >= RECOVERY_SECONDS:
+            return True
+        if not timing.has_limited_retries:
+            return False
+        # There may be no second probe. One good result is enough, once the location has reported for as long as a
+        # retry, and its repeat after a restart, would have taken to time out.
+        wait = max(RECONNECT_SECONDS, RECOVERY_SECONDS + 2 * timing.timeout_seconds + GRACE_SECONDS)
+        return attendance.unbroken_seconds(location, self.up_since) >= wait
+
+    # --- Recording ---
+
+    def record_success(self, second: float) -> None:
+        """Record a success whose probe started in this whole second."""
+        if second <= self.good_at:
+            return
+        if not self.is_up:
+            self.up_since = second
+        self.good_at = second
+
+    def record_failure(self, at: float, timing: Timing) -> None:
+        """Record a failure whose probe started at ``at``."""
+        if at <= self.failed_at:
+            return
+        # After a time without results a new run begins, because unwatched time is not downtime.
+        follows_gap = at - self.failed_at > timing.unknown_seconds
+        if not self.is_down or follows_gap:
+            self.failing_since = at
+        self.failed_at = at
+        # A timeout is reported after the successes that followed it. Their run did not begin before it.
+        if at > self.up_since:
+            self.up_since = self.good_at
+
+    def retract(self, until: float) -> None:
+        """Forget the failures before ``until``. A later one is real, and begins a new run."""
+        if self.failed_at < until:
+            self.failed_at = NEVER
+        self.failing_since = self.failed_at
+        self.resumed_at = max(self.resumed_at, until)
+
+    # --- Locations with several hosts ---
+
+    @property
+    def host_votes(self) -> "Collection[Vote]":
+        """The results of each of the location's hosts."""
+        return self.hosts.values() if self.hosts else (self,)
+
+    def is_shared_with_other_hosts(self, host: str) -> bool:
+        """Return whether any other host than this one has results in the vote."""
+        return bool(self.hosts) or self.host != host
+
+    def host_vote(self, host: str, at: float, timing: Timing) -> "Vote":
+        """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
+        # While the location had only one host, the vote itself was that host's.
+        hosts = self.hosts or {self.host: msgspec.structs.replace(self)}
+        own = hosts.setdefault(host, Vote(host))
+        current = {
+            name: vote for name, vote in hosts.items() if vote is own or at - vote.last_at <= timing.unknown_seconds
+        }
+        self.hosts = current if len(current) > 1 else None
+        return own
+
+    def outvotes(self, failing: "Vote", timing: Timing, is_living: Callable[[str], bool]) -> bool:
+        """Return whether another living host has succeeded since this one began to fail, and is not overdue."""
+        since = max(failing.failing_since, failing.failed_at - timing.overdue_seconds)
+        others = (other for other in self.host_votes if other is not failing and is_living(other.host))
+        return any(other.is_up and other.good_at > since for other in others)

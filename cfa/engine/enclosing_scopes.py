@@ -1,0 +1,47 @@
+"""Learn from the probes which zone and which service each component belongs to (pure).
+
+A silence for a zone must cover that zone's routers, and one for a service that service's checks. No configuration
+lists these. They follow from the *paths* (host, endpoint, router, storage node) that probes have taken.
+"""
+
+from collections.abc import Mapping
+
+from cfa.detectors.servers.server_view import ServersView
+from cfa.incidents.silence import expand_scope
+from cfa.statistics.cube import AttemptPath, Cube
+from fivenines_core.model.subject import service_of
+
+
+class EnclosingScopes:
+    """The zones and services of the components in ``cube``'s paths, and the zones of the scraped ``servers``."""
+
+    def __init__(self, region: str, cube: Cube, servers: ServersView) -> None:
+        self._region = region
+        self._cube = cube
+        self._servers = servers
+        self._paths_read = 0
+        self._zones: dict[str, str] = {}
+        self._services: dict[str, str | None] = {}
+        """The service that each check or address belongs to; None if it belongs to several or to none."""
+
+    def expand(self, scope: Mapping[str, str]) -> Mapping[str, str]:
+        """Return a scope with its enclosing region, zone and service, where they are known."""
+        for path in self._cube.paths[self._paths_read :]:
+            self._learn(path)
+        self._paths_read = len(self._cube.paths)
+        zones = {name: target.zone for name, target in self._servers.targets.items()} | self._zones
+        services = {name: service for name, service in self._services.items() if service}
+        return expand_scope(scope, self._region, zones, services)
+
+    def _learn(self, path: AttemptPath) -> None:
+        components = ((path.host, path.observer_zone), (path.router, path.router_zone), (path.node, path.node_zone))
+        for name, zone in components:
+            if name and zone:
+                self._zones[name] = zone
+        service = service_of(path.table, path.operation)
+        for name in (path.endpoint, path.router):
+            if not name:
+                continue
+            # An address that several services share, such as a proxy's, is not covered by a silence for one of them.
+            is_shared = name in self._services and self._services[name] != service
+            self._services[name] = None if is_shared else service

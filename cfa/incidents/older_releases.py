@@ -1,0 +1,39 @@
+"""Convert the incidents and the triage state that older releases stored to today's shapes (pure)."""
+
+from typing import Any
+
+from cfa.incidents.fleet_reasons import FLEET_REASONS
+from cfa.incidents.source import Source
+from fivenines_core.wire.incident import IncidentRecord
+
+_RULE_REASONS = ("certificate_expires_soon", "replica_stale")
+_ENGINE_SCOPE_KEYS = ("destination", "task", "fire_drill", "trouble")
+
+
+def infer_source(incident: IncidentRecord) -> Source:
+    """Return the source of an incident that release 85ce5e7f or an earlier one stored, from the fields that it has."""
+    if incident.affected:
+        return Source.CHECKS
+    if incident.job:
+        return Source.JOB
+    if incident.category == "fire_drill":
+        return Source.ENGINE
+    if incident.category == "monitoring" and any(key in incident.scope for key in _ENGINE_SCOPE_KEYS):
+        return Source.ENGINE
+    if incident.reason in FLEET_REASONS:
+        return Source.LOCATIONS
+    if incident.category in ("monitoring", "durability") or incident.reason in _RULE_REASONS:
+        return Source.RULE
+    # A probe always knows why it failed. A counter only says how many requests did.
+    return Source.TABLE_PROBES if incident.reasons else Source.COUNTERS
+
+
+def status_of_whole_incident(stored_triage: dict[str, Any]) -> dict[str, Any]:
+    """Return the fields of an incident that triage kept for it as a whole up to snapshot 12, and not for each alert."""
+    has_called_for_page = bool(stored_triage["incident"].get("paged_at"))
+    return {
+        "paged_at": stored_triage.get("told_at") if has_called_for_page else None,
+        "acknowledged_at": stored_triage.get("acknowledged_at"),
+        "acknowledged_by": stored_triage.get("acknowledged_by"),
+        "muted_by": tuple(stored_triage.get("muted_by", ())),
+    }

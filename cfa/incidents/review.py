@@ -1,0 +1,169 @@
+"""Decide whether one alert is muted now, and whether it calls for a page (pure).
+
+The detector says that a failure deserves a page. The review says whether that page is due now, and adds the further
+ones: after a mute, after a needed service has recovered, and after a restore. It only counts them. Who gets them is
+decided in :mod:`cfa.delivery`.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+
+from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, AlertStatus
+from cfa.incidents.evidence import Evidence
+from cfa.incidents.followers import needs_under
+from cfa.incidents.incident import Incident
+from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
+from cfa.incidents.needs import Needs
+from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering_part
+from fivenines_core.model.fault_barrier import FaultBarrier
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.incident import AffectedService
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Review:
+    """The review of one incident's alerts at the time ``at``.
+
+    An alert is passed with its service's ``part``, which is None if the alert is the whole incident.
+    """
+
+    incident: Incident
+    at: float
+    mutes: Mapping[str, Mute]
+    needs: Needs
+    evidence: Evidence
+    inventory: Inventory
+    faults: FaultBarrier
+
+    def reviewed(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        """Return an alert as it is now."""
+        # An alert is reviewed once more as it ends. The mutes that it has then decide who hears of that.
+        if alert.phase == "ended" and alert.changed_at != self.at:
+            return alert
+        try:
+            alert = self._apply_mutes(alert, part)
+            if alert.is_firing_unmuted:
+                alert = self._apply_paging_rules(alert, part)
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            self.faults.handle(f"incident {self.incident.id}", error)
+            return self._without_rules(alert)
+        return alert
+
+    def _without_rules(self, alert: AlertStatus) -> AlertStatus:
+        """Return an alert whose review has failed. A needless page is better than a lost one."""
+        alert = replace(alert, muted_by=(), causes=())
+        if alert.is_firing_unmuted and not alert.has_paged:
+            return alert.with_page(self.incident.reason, self.at)
+        return alert
+
+    # --- Pages ---
+
+    def _apply_paging_rules(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        if alert.causes:
+            alert = self.needs.follow_causes(self.incident, alert, part, self.at)
+        alert = self._confirm_restore(alert)
+
+        failure = self._failure_to_page_for(part)
+        if failure is not None and failure != alert.paged_for:
+            if self.needs.awaits_cause(self.incident, alert, part, self.at):
+                return alert
+            reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
+            alert = alert.with_page(reason, self.at, failure)
+
+        # Causes are looked for only until the page is out. A needed service that fails later cannot take it back.
+        pages_now = alert.has_paged and alert.changed_at == self.at
+        has_returned_without_page = alert.returns > 0 and not alert.has_paged
+        if pages_now or has_returned_without_page:
+            alert = self.needs.with_causes(self.incident, alert, part, self.at)
+        return alert
+
+    def _failure_to_page_for(self, part: AffectedService | None) -> int | None:
+        """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""
+        if self.incident.paged_at is None:
+            return None
+        if part and not part.was_due:
+            return None
+        returns = self.incident.returns_of(part)
+        if returns is None:
+            return FIRST_FAILURE
+        # Under the flapping rule, only a return that has lasted pages.
+        return returns.lasting or None
+
+    def _confirm_restore(self, alert: AlertStatus) -> AlertStatus:
+        """Announce an alert from a backup again, once a new probe has failed.
+
+        Since the backup, its outage may have been resolved and another begun. The old acknowledgement is not for that.
+        """
+        if alert.restored_at is None:
+            return alert
+        if not self.evidence.is_failing(self.incident, alert.service, alert.restored_at):
+            return alert
+        alert = replace(alert, restored_at=None)
+        if alert.is_acknowledged and self.incident.severity == "page":
+            return alert.with_page(RESTORED, self.at)
+        return alert.with_change(RESTORED)
+
+    # --- Mutes ---
+
+    def _apply_mutes(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        muted_by = {*self._own_mutes(alert, part), *self._covering_windows_of_needed(alert, part)}
+        if muted_by:
+            return replace(alert, muted_by=tuple(sorted(muted_by)), unmuted_at=None)
+        if alert.muted_by and alert.phase != "ended":
+            return self._unmute(alert, part)
+        return alert
+
+    def _own_mutes(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
+        """Return the silences and windows that cover an alert, and the other incidents that explain it."""
+        incident = self.incident
+        mutes = active_mutes(self.mutes, self.at)
+        if part:
+            return ids_covering_part(mutes, part, incident.severity, self.evidence.expand_scope)
+        ids = ids_covering(mutes, incident.scope, incident.severity, incident.operations, self.evidence.expand_scope)
+        # An explanation that turns up after the page does not take it back.
+        if not alert.has_paged:
+            ids += self.evidence.explaining_ids(incident, self.at)
+        return ids
+
+    def _windows_of_needed(self, alert: AlertStatus) -> list[tuple[Mute, str]]:
+        """Return the active maintenance windows of the services that an alert's service needs, each with that one."""
+        if self.incident.severity != "page":
+            return []
+        service = self.incident.service_of(alert)
+        windows = []
+        for mute in active_mutes(self.mutes, self.at):
+            region = self.evidence.expand_scope({}).get("region", "")
+            windows += [(mute, needed) for needed in needs_under(mute, service, self.inventory, region)]
+        return windows
+
+    def _covering_windows_of_needed(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
+        """Return the ids of those windows whose work is, or may yet prove to be, the reason why the alert fails."""
+        ids = []
+        for window, needed in self._windows_of_needed(alert):
+            follower = self.needs.as_follower(self.incident, alert, part, self.at)
+            if follower.is_covered(window, self.needs.results_of(needed), self.at):
+                ids.append(window.id)
+        return ids
+
+    def _unmute(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        """Return an alert that its mutes no longer cover. It pages if it still fails, and nobody has taken it."""
+        reason = unmute_reason(alert.muted_by, self.mutes, self.at)
+        unmuted_at = alert.unmuted_at or self.at
+        # The work may have ended just in time. Only a probe that fails after the mute shows that it has not.
+        if reason != BROADER and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
+            return replace(alert, unmuted_at=unmuted_at)
+
+        # A needed service's window is still active, but this failure has turned out to be the service's own.
+        if any(window.id in alert.muted_by for window, _ in self._windows_of_needed(alert)):
+            reason = NOT_EXPLAINED
+
+        alert = replace(alert, muted_by=(), unmuted_at=None)
+        failure = self._failure_to_page_for(part)
+        if failure is None:
+            return alert
+        # Whoever acknowledged this failure has it in hand, unless it has since spread beyond what they silenced.
+        is_taken = alert.is_acknowledged and alert.paged_for == failure and reason != BROADER
+        if is_taken:
+            return alert
+        return alert.with_page(reason, self.at, failure)

@@ -1,0 +1,24 @@
+"""Name the detectors that an incident can come from (pure)."""
+
+from enum import StrEnum
+
+
+class Source(StrEnum):
+    """The kind of evidence that opened an incident."""
+
+    CHECKS = "checks"
+    """The results of checks. Only such an incident has ``affected`` parts, one for each service."""
+    JOB = "job"
+    """The pings that a job sent, or failed to send."""
+    TABLE_PROBES = "table_probes"
+    """The canaries' probes of DynamoDB tables."""
+    COUNTERS = "counters"
+    """The failed or slow requests that servers and customers counted."""
+    LOCATIONS = "locations"
+    """The state of the canaries themselves, such as a location that has gone silent."""
+    RULE = "rule"
+    """A simple rule, such as a certificate that expires soon."""
+    ENGINE = "engine"
+    """A problem of the alarm engine itself, or a fire drill."""
+    NOT_RECORDED = ""
+    """The value in an incident of an older release. It is replaced as the incident is loaded."""

@@ -1,0 +1,80 @@
+"""Hold a service's downtime where it is known only as the failed share of each five-minute interval (pure)."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+Floats = NDArray[np.float64]
+Failures = NDArray[np.float64]
+"""The intervals with failures, one in each column. Row ``START`` has their starts, and ``SHARE`` their failed shares."""
+START = 0
+SHARE = 1
+NO_FAILURES: Failures = np.zeros((2, 0))
+
+
+@dataclass(frozen=True, slots=True)
+class IntervalShares:
+    """The times in which a service has counts, and its ``failures`` in order. They are spread evenly over each interval."""
+
+    watched: Sequence[Span] = ()
+    failures: Failures = field(default_factory=lambda: NO_FAILURES)
+    is_estimate: bool = False
+    """True for the counts of checks, which only stand in for a record of outages."""
+
+    def seconds_in(self, spans: Iterable[Span]) -> float:
+        """Return the downtime in these times."""
+        if not self.failures.size:
+            return 0.0
+        seen = intersect(spans, self.watched)
+        if not seen:
+            return 0.0
+        edges = np.array(seen)
+        failures = self._touching(edges.min(), edges.max())
+        if not failures.size:
+            return 0.0
+        # The downtime in a span is the downtime up to its end, less the downtime up to its start.
+        return float(np.diff(_downtime_until(edges, failures)).sum())
+
+    def stretches(self, spans: Iterable[Span]) -> list[Stretch]:
+        """Return the failed intervals' parts in these times."""
+        stretches = []
+        for since, until in intersect(spans, self.watched):
+            for start, share in self._touching(since, until).T.tolist():
+                stretches.append(Stretch(max(since, start), min(until, start + INTERVAL_SECONDS), share))
+        return stretches
+
+    def outside(self, planned: Sequence[Span]) -> "IntervalShares":
+        """Return the shares of the unplanned time. An interval's failures are put down to its planned part first."""
+        failures = self.failures.copy()
+        # Only an interval in which planned work begins or ends has both kinds of time.
+        mixed_intervals = np.ravel(planned) // INTERVAL_SECONDS * INTERVAL_SECONDS
+        for column in np.flatnonzero(np.isin(failures[START], mixed_intervals)):
+            start, share = failures[:, column]
+            seen = clip(self.watched, start, start + INTERVAL_SECONDS)
+            unplanned_seconds = length(subtract(seen, planned))
+            # All of the time that worked is credited to the unplanned part. Only what that leaves has failed there.
+            good_seconds = (1.0 - share) * length(seen)
+            failures[SHARE, column] = max(0.0, 1.0 - good_seconds / unplanned_seconds) if unplanned_seconds else 0.0
+        return IntervalShares(subtract(self.watched, planned), failures[:, failures[SHARE] > 0], self.is_estimate)
+
+    def _touching(self, start: float, end: float) -> Failures:
+        """Return the failed intervals that overlap a time."""
+        starts = self.failures[START]
+        first = starts.searchsorted(start - INTERVAL_SECONDS, "right")
+        return self.failures[:, first : starts.searchsorted(end)]
+
+
+def _downtime_until(times: Floats, failures: Failures) -> Floats:
+    """Return, for each of these times, the downtime that the ``failures`` have caused up to it."""
+    starts = failures[START]
+    shares = failures[SHARE]
+    latest = np.maximum(np.searchsorted(starts, times, side="right") - 1, 0)
+    with_whole_latest = np.cumsum(shares)[latest] * INTERVAL_SECONDS
+    seconds_still_to_come = INTERVAL_SECONDS - np.clip(times - starts[latest], 0, INTERVAL_SECONDS)
+    downtime: Floats = with_whole_latest - shares[latest] * seconds_still_to_come
+    return downtime
