@@ -10,8 +10,10 @@ import logging
 import sqlite3
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
+from typing import TypeVar
 
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -21,6 +23,8 @@ from cfa.state.database import Commit, StateStore
 logger = logging.getLogger("cfa.incidents")
 
 RETRY_SECONDS = 1.0
+
+T = TypeVar("T")
 
 Decide = Callable[[list[Incident]], list[IncidentEvent]]
 """A function that derives events from the stored incidents."""
@@ -85,15 +89,34 @@ class Committer:
     async def _commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit]) -> int:
         for event in events:
             _log_event(event)
-        await self._recall(event.incident.id for event in events)
+        await self._try_twice(partial(self._recall, [event.incident.id for event in events]))
         state = build_state()
         notifications: list[Notification] = []
         for event in events:
-            notifications += self.planner.plan(event, self._now())
+            notifications += self._plan(event)
         changed = tuple((event.at, event.incident) for event in events)
         return await self._write(
             replace(state, incidents=state.incidents + changed, notifications=tuple(notifications))
         )
+
+    def _plan(self, event: IncidentEvent) -> Sequence[Notification]:
+        """Return the notifications for an event. An exception is confined to its incident."""
+        faults = self.planner.faults
+        name = f"incident {event.incident.id}"
+        try:
+            return self.planner.plan(event, self._now())
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            faults.handle(name, error)
+        # Only the evaluator reports its incidents again. Others, such as a broken destination's, come only this once.
+        return faults.run(name, self.planner.plan, event, self._now())
+
+    async def _try_twice(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Do work that may be repeated. A second exception ends the engine, and its next run replays the feed."""
+        try:
+            return await work()
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            self.planner.faults.handle("saving", error)
+        return await work()
 
     async def _recall(self, incident_ids: Iterable[str]) -> None:
         """Load what was sent about these incidents, and at first about all open ones, unless the planner knows it."""
@@ -107,13 +130,18 @@ class Committer:
                 continue  # it is new
             sent = await store.run(store.latest_notifications, incident_id, list(self.planner.routes.aliases))
             counts = await store.run(store.notification_counts, incident_id)
-            self.planner.recall(incident, sent, counts, self._now())
+            try:
+                self.planner.recall(incident, sent, counts, self._now())
+            except Exception:
+                # Half a record would page people again. Without one, the incident is recalled at the next attempt.
+                self.planner.tracked.pop(incident_id, None)
+                raise
         self._has_recalled_open_incidents = True
 
     async def _write(self, commit: Commit) -> int:
         """Write a commit, and return the number of new notifications."""
         try:
-            new_count = await self._write_until_stored(commit)
+            new_count = await self._try_twice(partial(self._write_until_stored, commit))
         except BaseException:
             # The planner counts these messages as sent. It must forget that, so that they are still owed.
             self.planner.tracked.clear()

@@ -97,8 +97,12 @@ class Planner:
         routings = self._routings(tracked, overdue, now)
         planned = []
         for destination in dict.fromkeys((*routings, *tracked.records)):
-            context = self._context(tracked, destination, routings.get(destination, {}), at, now)
-            planned += self._plan_destination(context, refresh)
+            # The records of the earlier destinations count their messages as sent, so an exception must not lose those.
+            try:
+                context = self._context(tracked, destination, routings.get(destination, {}), at, now)
+                planned += self._plan_destination(context, refresh)
+            except Exception as error:  # noqa: BLE001 -- the barrier reports it, and the message stays owed
+                self.faults.handle(f"incident {tracked.incident.id}", error)
         return planned
 
     def _routings(self, tracked: TrackedIncident, overdue: Sequence[Notification], now: float) -> Routings:

@@ -18,14 +18,14 @@ from math import ceil
 from typing import Self
 
 from cfa.config import CfaConfig
-from cfa.config.policy import BLIND_SECONDS
+from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
 from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.views import availability_view, targets_view
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
-from cfa.incidents.incident import Incident, IncidentEvent, with_figures
+from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incidents.source import Source
 from cfa.statistics.current_cells import current_cells
@@ -211,8 +211,9 @@ class Evaluator(EvaluatorState):
             events += self.triage.process_events(run(f"job {service}", self.jobs.receive, service, ping, at))
         due = run("jobs", self.jobs.evaluate, at)
         if not self.config.inventory.expects_results:
-            due += self._forget_canaries(at)
-        return events + self.triage.process_events(due)
+            due += run("canaries", self._forget_canaries, at)
+        events += self.triage.process_events(due)
+        return events + self._report_again_after_fault(at)
 
     def _forget_canaries(self, at: float) -> list[IncidentEvent]:
         """Stop waiting for canaries once only jobs are left. No entry will arrive to close their incidents."""
@@ -240,8 +241,9 @@ class Evaluator(EvaluatorState):
         self.at = max(self.at, recorded.at)
         self.triage.applied = recorded.number
         action = recorded.action
-        events = self._with_current_figures(self.triage.apply_action(action, self.at))
-        closed = self._resolve(action.subject, RESOLVED) if action.kind == "resolve" else []
+        run = self.faults.run
+        events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
+        closed = run("operator actions", self._resolve, action.subject, RESOLVED) if action.kind == "resolve" else []
         return events + self._triage(closed, self.at)
 
     def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:
@@ -256,13 +258,14 @@ class Evaluator(EvaluatorState):
     def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
         processed = self.triage.process_events(events)
-        return processed + self._with_current_figures(self.triage.review_all(at))
+        processed += self._with_current_figures(self.triage.review_all(at))
+        return processed + self._report_again_after_fault(at)
 
     def _with_current_figures(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
         """Update the figures in events that no detector caused: its latest event may be hours old."""
         if not events:
             return []
-        current = {incident.id: incident for incident in self.incidents()}
+        current = {incident.id: incident for incident in self.faults.run("figures", self.incidents)}
         return [replace(event, incident=with_figures(event.incident, current)) for event in events]
 
     def incidents(self) -> list[Incident]:
@@ -272,8 +275,33 @@ class Evaluator(EvaluatorState):
             for incident in detector.incidents():
                 # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
                 if incident.state == "open" or incident.id in self.triage.incidents:
-                    current.append(self.triage.view(incident))
+                    current.append(self._with_triage(incident))
         return sorted(current, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
+
+    def _with_triage(self, incident: Incident) -> Incident:
+        try:
+            return self.triage.view(incident)
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            self.faults.handle(f"incident {incident.id}", error)
+            return incident
+
+    def _report_again_after_fault(self, at: float) -> list[IncidentEvent]:
+        """Return an event for every incident, if an exception may have lost one (:mod:`cfa.engine.after_fault`)."""
+        if not self._report_after_fault.is_due(at):
+            return []
+        self._report_after_fault.record_start(at)
+        events = []
+        for name, detector in self.detectors.items():
+            # The figures of checks move between two events. Triage needs the version that it may have missed.
+            list_incidents = self.checks.groups.last_reported if detector is self.checks else detector.incidents
+            for incident in self.faults.run(name, list_incidents):
+                # Triage has forgotten the notes of an incident that closed long ago, and the database must keep them.
+                if incident.closed_at is not None and at - incident.closed_at >= KEEP_CLOSED_SECONDS:
+                    continue
+                event = IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES)
+                # If triage keeps failing for this incident, it goes on without its mutes. That is better than no page.
+                events += self.triage.process_events([event]) or [event]
+        return events
 
     # --- Views ---
 

@@ -23,6 +23,7 @@ from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.rules.detector import RuleDetector
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
+from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.enclosing_scopes import EnclosingScopes
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.followers import NeededService
@@ -101,6 +102,7 @@ class EvaluatorState:
         )
         self.triage = Triage(evidence, config.inventory)
         self.faults = self.triage.faults
+        self._report_after_fault = ReportAfterFault(self.faults)
         self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)

@@ -81,10 +81,13 @@ class Triage:
     # --- Events ---
 
     def process_events(self, events: Iterable[IncidentEvent]) -> list[IncidentEvent]:
-        """Return the detectors' events with their alerts, and the events that triage adds to them."""
+        """Return the detectors' events with their alerts, and the events that triage adds to them.
+
+        An event that raises an exception is left out. The evaluator then reports its incident again.
+        """
         processed = []
         for event in events:
-            processed += self._process_event(event)
+            processed += self.faults.run(f"incident {event.incident.id}", self._process_event, event)
         return processed
 
     def _process_event(self, event: IncidentEvent) -> list[IncidentEvent]:
@@ -99,16 +102,14 @@ class Triage:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
 
         reviewed = self._review(triaged, event.at)
-        is_page_held_back = event.event == "paged" and not (reviewed and reviewed.event == "paged")
+        is_page_held_back = event.event == "paged" and not any(each.event == "paged" for each in reviewed)
         if is_page_held_back:
             triaged.held_back_pages.append(event.at)
             event = replace(event, event="muted")
 
-        events = [replace(event, incident=triaged.view(event.incident))]
         # The detector's event now carries the reviewed alerts. A second one is needed only if it names something else.
-        if reviewed and reviewed.event not in (event.event, "updated", "muted"):
-            events.append(reviewed)
-        return events
+        further = [each for each in reviewed if each.event not in (event.event, "updated", "muted")]
+        return [replace(event, incident=triaged.view(event.incident)), *further]
 
     def review_all(self, at: float) -> list[IncidentEvent]:
         """Return the changes that time has brought, such as the end of a silence, and forget what is long over."""
@@ -120,8 +121,7 @@ class Triage:
         for name, triaged in list(self.incidents.items()):
             closed_at = triaged.incident.closed_at
             if closed_at is None:
-                if event := self._review(triaged, at):
-                    events.append(event)
+                events += self.faults.run(f"incident {name}", self._review, triaged, at)
             elif at - closed_at >= KEEP_CLOSED_SECONDS:
                 del self.incidents[name]
         for name, mute in list(self.mutes.items()):
@@ -129,8 +129,8 @@ class Triage:
                 del self.mutes[name]
         return events
 
-    def _review(self, triaged: TriagedIncident, at: float) -> IncidentEvent | None:
-        """Bring an incident's alerts up to date, and return the event that says what has changed, if anything."""
+    def _review(self, triaged: TriagedIncident, at: float) -> list[IncidentEvent]:
+        """Bring an incident's alerts up to date, and return the one event that says what has changed, if anything."""
         review = Review(
             incident=triaged.incident,
             at=at,
@@ -144,17 +144,17 @@ class Triage:
         changes = [_Change(alert, review.reviewed(alert, part)) for alert, part in triaged.alerts_with_parts()]
         triaged.alerts = [change.after for change in changes]
         if not any(change.concerns_delivery for change in changes):
-            return None
+            return []
 
         if page := _page_for_timeline(triaged, changes):
-            return triaged.record_page(at, page.after.reason, page.before.muted_by)
+            return [triaged.record_page(at, page.after.reason, page.before.muted_by)]
         if triaged.muted_by and not was_muted_by:
             reason = mute_reason(triaged.muted_by, self.mutes)
-            return triaged.record("muted", at, reason, note=", ".join(triaged.muted_by))
+            return [triaged.record("muted", at, reason, note=", ".join(triaged.muted_by))]
         if was_muted_by and not triaged.muted_by:
             reason = unmute_reason(was_muted_by, self.mutes, at)
-            return triaged.record("unmuted", at, reason, note=", ".join(was_muted_by))
-        return triaged.event("updated", at, "changed")
+            return [triaged.record("unmuted", at, reason, note=", ".join(was_muted_by))]
+        return [triaged.event("updated", at, "changed")]
 
     # --- Operator actions and restores ---
 

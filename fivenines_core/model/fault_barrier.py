@@ -12,11 +12,14 @@ class FaultBarrier:
 
     def __init__(self) -> None:
         self.handler: Callable[[str, Exception], None] | None = None
+        self.count = 0
+        """The number of exceptions that the handler has had."""
 
     def handle(self, name: str, error: Exception) -> None:
         """Hand over an exception that was caught."""
         if self.handler is None:
             raise error
+        self.count += 1
         self.handler(name, error)
 
     def run(self, name: str, work: Callable[P, Iterable[T] | None], *args: P.args, **kwargs: P.kwargs) -> list[T]:

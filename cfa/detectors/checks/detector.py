@@ -77,6 +77,8 @@ class CheckDetector:
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
         """The monitors that are not quiet."""
+        self._ended: list[Alert] = []
+        """The alerts that have ended, until they are grouped and recorded. After an exception, that is tried again."""
         self._evaluated_at = NEVER
         self._pruned_at = NEVER
 
@@ -111,7 +113,7 @@ class CheckDetector:
             self._evaluated_at = at
             for name, monitor in self._active.items():
                 self.faults.run(f"service {name}", monitor.evaluate, at)
-        if self._active and (is_evaluation_due or has_news):
+        if self._ended or (self._active and (is_evaluation_due or has_news)):
             return self._group(at)
         return []
 
@@ -153,17 +155,17 @@ class CheckDetector:
 
     def _group(self, at: float) -> list[IncidentEvent]:
         """Turn the monitors' alerts into incident events, and record the downtime of those that have ended."""
-        ended = []
         late = []
         for name in sorted(self._active):
             monitor = self._active[name]
-            ended += monitor.take_ended()
+            self._ended += monitor.take_ended()
             late += monitor.take_late_downtime()
             if monitor.is_quiet:
                 del self._active[name]
-        events = self.groups.evaluate(self._alerts(), ended, at)
-        for outage in self._outages(ended):
+        events = self.groups.evaluate(self._alerts(), self._ended, at)
+        for outage in self._outages(self._ended):
             self.recorder.record_outage(outage)
+        self._ended = []
         for outage in self._outages(late):
             still_open = self._outages(self.monitor(outage.service).alerts)
             self.recorder.record_late(outage, still_open)

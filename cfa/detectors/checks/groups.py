@@ -57,6 +57,10 @@ class IncidentGroups:
         current = [self._described(group, members.get(name, [])) for name, group in self.state.open.items()]
         return [*current, *self.state.closed.values()]
 
+    def last_reported(self) -> list[Incident]:
+        """Return the open and the recently closed incidents, each as it was in its latest event."""
+        return [*(group.incident for group in self.state.open.values()), *self.state.closed.values()]
+
     def evaluate(self, alerts: Sequence[Alert], ended: Iterable[Alert], at: float) -> list[IncidentEvent]:
         """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
         run = self._triage.faults.run
