@@ -186,7 +186,9 @@ async def build(
         paces, sign = build_pacers(config), (await _build_signer(config, store)).sign
         outbox = Outbox(store, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks)
         committer, engine.committer.wake = engine.committer, outbox.wake
-        monitor = DeliveryMonitor(config, store, outbox, committer, clock=ports.clock)
+        monitor = DeliveryMonitor(
+            config, store, outbox, committer, clock=ports.clock, is_reading_backlog=engine.is_reading_backlog
+        )
         heartbeat = _build_heartbeat(config, engine, monitor.can_reach_nobody)
         metrics = CfaMetrics(engine, outbox)
         delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)

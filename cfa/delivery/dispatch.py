@@ -46,12 +46,14 @@ class DeliveryMonitor:
         committer: Committer,
         *,
         clock: Callable[[], float] = time.time,
+        is_reading_backlog: Callable[[], bool] = lambda: False,
     ) -> None:
         self._configured = destinations_by_name(config.destinations)
         self.committer = committer
         self._store = store
         self._outbox = outbox
         self._clock = clock
+        self._is_reading_backlog = is_reading_backlog
         self._time_to_page_at = -inf
         self._disk_failed_at = -inf
         self._time_to_page: dict[str, Any] = summary(())
@@ -87,7 +89,9 @@ class DeliveryMonitor:
         overdue = []
         for name, rows in waiting.items():
             overdue += self._overdue(name, rows)
-        await self.committer.commit_due(overdue)
+        # After a crash, the snapshot may show a service as failing that has recovered since. Its escalation must wait.
+        if not self._is_reading_backlog():
+            await self.committer.commit_due(overdue)
 
         now = self._clock()
         monotonic_offset = now - self._outbox.monotonic()

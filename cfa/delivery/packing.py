@@ -72,7 +72,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     """Return the notification for these steps, about the incident as it is to be ``shown``."""
     record = context.record
     if heading.kind == "trigger":
-        steps = _with_followers_paged(steps)
+        steps = _with_followers_paged(steps, shown)
     events = pager_events(record, heading.kind, heading.reason, steps, context.tracked.alerts)
     announces = tuple(
         service
@@ -101,11 +101,12 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     )
 
 
-def _with_followers_paged(steps: Steps) -> Steps:
-    """Return the steps of a page. A follower that is first named in a page has had its page, and needs no later one."""
+def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
+    """Return the steps of a page. A follower that a page names has had its page, and needs no later one."""
     steps = dict(steps)
     for service, step in steps.items():
-        if step.told and step.kind and step.reason == FOLLOWS:
+        is_in_page = step.kind is not None or service in shown.services
+        if step.told and step.told.stage == "named" and is_in_page:
             steps[service] = step._replace(told=msgspec.structs.replace(step.told, stage="page"))
     return steps
 

@@ -101,6 +101,8 @@ class Engine:
         self._merged_feed = feed if isinstance(feed, JournaledFeed) else None
         self._feed_status = FeedStatus()
         self._replay = Replay()
+        self._has_read_backlog = False
+        """True once the entries that were waiting at the start have been evaluated, or cannot be had."""
         self.cursor = 0
         self._received_at = NEVER
         """The collector's time of the entry at the cursor."""
@@ -219,6 +221,11 @@ class Engine:
         """Return the open incidents of the counter pipeline, if there is one."""
         return [] if self.counter_pipeline is None else self.counter_pipeline.open_incidents()
 
+    def is_reading_backlog(self) -> bool:
+        """Return True while the state is still that of an old snapshot, but for at most ``FIRST_READ_SECONDS``."""
+        has_just_started = self._monotonic() - self._started_at < FIRST_READ_SECONDS
+        return has_just_started and not self._has_read_backlog
+
     def can_save(self) -> bool:
         """Return False while commits fail even in memory. Nobody can be paged in that state."""
         return self.committer.error is None
@@ -276,12 +283,15 @@ class Engine:
             await self._back_off(0.1)
         except FeedUnavailable as error:
             self._feed_status.record_failure(error, self._clock())
+            self._has_read_backlog = True
             doublings = min(self._feed_status.failures, 8)
             await self._back_off(min(MAX_BACKOFF_SECONDS, 0.25 * 2.0**doublings))
         else:
             self._feed_status.record_success(self._clock())
             if entries:
                 await self._evaluate_batch(entries)
+            if len(entries) < BATCH_ENTRIES:
+                self._has_read_backlog = True
 
     async def _read(self) -> list[FeedEntry]:
         """Return the next entries, ticking the evaluator every second while waiting for them."""
@@ -476,6 +486,9 @@ class Engine:
     # --- Saving ---
 
     def _snapshot_due(self) -> bool:
+        # After a crash, the engine counts as off since its last snapshot. An old one would excuse a job's missed run.
+        if self.evaluator.jobs.expects_ping(self.now()):
+            self._snapshots.has_changes = True
         return self._snapshots.is_due(self._monotonic(), self.step_seconds)
 
     async def _save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:

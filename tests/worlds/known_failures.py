@@ -5,10 +5,9 @@ the fault is gone. Then delete its function here.
 """
 
 from collections.abc import Callable
-from functools import partial
 
 from tests.worlds.truth import CANARY_ABSENCES, LAPSE, SLACK, Truth, Violation
-from tests.worlds.world import CLOCK_STEPS, JOB_GRACE_SECONDS
+from tests.worlds.world import CLOCK_STEPS
 
 
 def alertmanager_misses_a_second_page(truth: Truth, violation: Violation) -> bool:
@@ -54,22 +53,6 @@ def a_clock_step_moves_a_jobs_deadline(truth: Truth, violation: Violation) -> bo
     return bool(truth.acts(CLOCK_STEPS, outage.at - job.every - SLACK, violation.at))
 
 
-def a_short_crash_excuses_a_job(truth: Truth, violation: Violation) -> bool:
-    """After a crash the engine counts as off since its last snapshot, so a silent job gets another period."""
-    job = truth.services.get(violation.service)
-    if job is None or not job.is_job or violation.rule != "paged":
-        return False
-    return bool(truth.acts(("kill",), violation.at - 2 * JOB_GRACE_SECONDS - 3 * SLACK, violation.at))
-
-
-def a_crash_escalates_a_recovered_service(truth: Truth, violation: Violation) -> bool:
-    """After a crash, due escalations and reminders are sent before the results since the snapshot are read again."""
-    if violation.rule != "needless_recovered":
-        return False
-    delivered_by = partial(truth.delivered_by, truth.destinations[violation.destination])
-    return any(act.end <= violation.at <= delivered_by(act.end) for act in truth.acts(("kill",)))
-
-
 def a_dead_locations_vote_shortens_downtime(truth: Truth, violation: Violation) -> bool:
     """At a recovery, the old failure of a location that has just died completes the quorum, and dates the end."""
     if violation.rule != "missing_downtime" or truth.world.locations < 3:
@@ -100,17 +83,6 @@ def a_silenced_follower_holds_its_causes_alert(truth: Truth, violation: Violatio
     )
 
 
-def a_return_begins_with_another_teams_failure(truth: Truth, violation: Violation) -> bool:
-    """A return that is still too short when another service pages is put into that incident as a first failure."""
-    if violation.rule not in ("needless_return", "return_held"):
-        return False
-    service = truth.services[violation.service]
-    naming = truth.naming(truth.destinations[violation.destination], service, 0.0, violation.at)
-    messages = [each for own in truth.messages.values() for each in own if each.incident == naming[-1].incident]
-    is_new_incident = naming[-1].incident != naming[0].incident
-    return is_new_incident and any(each.failing - {service.name} for each in messages)
-
-
 KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
     each.__name__: each
     for each in (
@@ -119,11 +91,8 @@ KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
         a_pager_stays_quiet_after_a_mute,
         one_cause_pages_twice_after_a_mute,
         a_clock_step_moves_a_jobs_deadline,
-        a_short_crash_excuses_a_job,
-        a_crash_escalates_a_recovered_service,
         a_dead_locations_vote_shortens_downtime,
         a_silenced_follower_holds_its_causes_alert,
-        a_return_begins_with_another_teams_failure,
     )
 }
 

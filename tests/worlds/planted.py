@@ -19,19 +19,19 @@ class Fault(NamedTuple):
 
 FAULTS = {
     "no_page_after_a_mute": Fault(
-        "cfa.incidents.triage:Triage._with_mutes",
-        "alert.acknowledged_at is not None and alert.paged_for == call",
-        "alert.paged_for == call",
+        "cfa.incidents.review:Review._unmute",
+        "alert.is_acknowledged and ",
+        "",
     ),
     "a_lasting_return_never_pages": Fault(
-        "cfa.incidents.triaged:TriagedIncident.call_for_page",
-        "else returns.lasting or None",
-        "else None",
+        "cfa.incidents.review:Review._failure_to_page_for",
+        "return returns.lasting or None",
+        "return None",
     ),
     "a_later_outage_rides_along": Fault(
-        "cfa.detectors.checks.groups:IncidentGroups._may_join",
-        " and self._healthy_at(other) <= paged_at",
-        "",
+        "cfa.detectors.checks.common_cause:CommonCause.may_join",
+        "last_healthy_at > paged_at",
+        "False",
     ),
     "no_all_clear_while_muted": Fault(
         "cfa.delivery.comparison:compare",
@@ -39,23 +39,23 @@ FAULTS = {
         'if told and alert.phase == "ended" and not alert.muted_by:',
     ),
     "any_acknowledgement_stops_an_escalation": Fault(
-        "cfa.delivery.owed:Tracked._unanswered",
-        "not alert.acknowledged_at",
-        "not any(each.acknowledged_at for each in self.alerts.values())",
+        "cfa.delivery.owed:_unacknowledged_services",
+        "not alert.is_acknowledged",
+        "not any(each.is_acknowledged for each in tracked.alerts.values())",
     ),
     "a_pager_is_not_woken_again": Fault(
-        "cfa.delivery.record:Record.pager_events",
-        "else (_RESOLVE, _TRIGGER)",
-        "else (_TRIGGER,)",
+        "cfa.delivery.pager:pager_events",
+        "EVENTS[state, signal]",
+        "EVENTS[state, signal][-1:]",
     ),
     "a_follower_relies_on_another_teams_page": Fault(
-        "cfa.delivery.planning:Planner._position",
-        " and self._has_page(envelope.destination, causes)",
-        "",
+        "cfa.delivery.facts:_facts_of",
+        "_has_page_for_cause(context, alert)",
+        "bool(alert.causes)",
     ),
     "no_fallback_for_an_update": Fault(
         "cfa.delivery.dispatch:DeliveryMonitor._overdue",
-        " or pending.notification.announces",
+        " or bool(notification.announces)",
         "",
     ),
     "a_restart_forgets_what_was_sent": Fault(
@@ -69,14 +69,14 @@ FAULTS = {
         "[pending.notification for pending in rows[:1]]",
     ),
     "hours_are_read_in_utc": Fault(
-        "cfa.delivery.planning:Planner._is_after_hours",
-        "self._inventory.time_zone",
+        "cfa.delivery.facts:_is_after_hours",
+        "context.inventory.time_zone",
         "'UTC'",
     ),
     "an_escalation_covers_other_teams": Fault(
-        "cfa.delivery.owed:Tracked.claims",
-        "is_covered and ",
-        "",
+        "cfa.delivery.owed:_add_escalations",
+        "not concerns(escalation.services, incident, tracked.parts.get(service))",
+        "False",
     ),
 }
 

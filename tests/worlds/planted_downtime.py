@@ -10,8 +10,8 @@ FAULTS = {
     ),
     "the_healthy_time_between_flaps_counts": Fault(
         "cfa.detectors.checks.downtime:DowntimeMeter.follow",
-        "since=at,",
-        "since=self.ended[-1].end if self.ended else at,",
+        "since=changed_at, began_at=changed_at",
+        "since=self.ended[-1].end if self.ended else changed_at, began_at=changed_at",
     ),
     "a_restart_forgets_ended_outages": Fault(
         "cfa.detectors.checks.record:UptimeRecorder.record_outage",

@@ -9,7 +9,7 @@ FAULTS = {
         "",
     ),
     "time_alone_confirms_a_recovery": Fault(
-        "cfa.detectors.checks.target:Vote.is_confirmed_up",
+        "cfa.detectors.checks.vote:Vote.is_confirmed_up",
         "self.good_at - self.up_since >= RECOVERY_SECONDS",
         "at - self.up_since >= RECOVERY_SECONDS",
     ),
@@ -19,7 +19,7 @@ FAULTS = {
         "max(1, (voters + 1) // 2)",
     ),
     "a_success_does_not_end_a_run_of_failures": Fault(
-        "cfa.detectors.checks.target:Vote.record_failure",
+        "cfa.detectors.checks.vote:Vote.record_failure",
         "not self.is_down or ",
         "",
     ),

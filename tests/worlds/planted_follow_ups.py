@@ -4,12 +4,12 @@ from tests.worlds.planted import Fault
 
 FAULTS = {
     "a_reminder_postpones_an_escalation": Fault(
-        "cfa.delivery.owed:Tracked._unanswered",
-        "told.at <= since",
-        "max(told.at, told.reminded_at) <= since",
+        "cfa.delivery.owed:_unacknowledged_services",
+        "told.at <= paged_by",
+        "max(told.at, told.reminded_at) <= paged_by",
     ),
     "only_the_first_reminder_waits": Fault(
-        "cfa.delivery.planning:Planner._is_reminder_due",
+        "cfa.delivery.facts:_is_reminder_due",
         "max(told.at, told.reminded_at)",
         "told.at",
     ),

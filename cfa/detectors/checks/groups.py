@@ -115,7 +115,9 @@ class IncidentGroups:
         # The location is the common cause of everything that it cannot reach.
         if alert.kind == "location":
             return self._open([alert, *others], members, at)
-        return self._join_or_open(alert, others, members, at)
+        # A return continues its own incident. In this one it would count as a first failure, and page at once.
+        first_failures = [other for other in others if not self._returns_to(other, at)]
+        return self._join_or_open(alert, first_failures, members, at)
 
     def _companions(self, alert: Alert, unassigned: Sequence[Alert], at: float) -> list[Alert]:
         """Return the other unmuted alerts of the same kind that have no incident yet."""
@@ -282,7 +284,8 @@ class IncidentGroups:
             group.ended.append(alert)
             self._update_flapping_rule(alert, group.incident.id, at)
             return []
-        if alert.kind != "outage":
+        # After an exception, an alert is passed a second time, when its incident may have closed.
+        if alert.kind != "outage" or alert.incident_id in self.state.closed:
             return []
         if alert.end_reason == BLIP:
             return [self._record_past_outage(alert, AlarmSignal.WATCH, BLIP, at)]

@@ -114,7 +114,10 @@ class OutageRule(msgspec.Struct, array_like=True):
         """Return when a partial failure began, if a quorum of the locations see one at ``at``."""
         span_seconds = _span_seconds(votes, now)
         starts = []
-        for results in self.recent_results.values():
+        for location, results in self.recent_results.items():
+            # The quorum is one of the living locations, so the last failures of a dead one cannot help to reach it.
+            if not votes.environment.attendance.is_living(location):
+                continue
             if since := results.partial_failure_since(at, span_seconds):
                 starts.append(since)
         if len(starts) < locations_needed(target.voters, votes.service.quorum):

@@ -2,6 +2,7 @@
 
 import gzip
 import re
+import zlib
 from typing import Annotated, get_args, get_origin
 
 import msgspec
@@ -21,8 +22,8 @@ from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 
 LOOKS_LIKE_TIME = re.compile(r"(^|_)(at|since|until|from)$")
 LOOKS_LIKE_NAME = {"service", "services", "table", "tables", "cause", "related", "scope"}
-UNMARKED = {("WatchedTime", "services")}
-"""A renamed service's watched time is merged with that of its new name, and not simply moved."""
+UNMARKED = {("AlertCounts", "successes_since")}
+"""This is a number of probes."""
 
 
 def records_in(data_type, found):
@@ -71,7 +72,7 @@ def times_in(value, path=""):
 
 
 def after_a_recorded_feed():
-    feed = SNAPSHOTS.parent / "collector_feeds" / "two_zones_dark.json.gz"
+    feed = SNAPSHOTS.parent / "collector_feeds" / "leader_crash.json.gz"
     evaluator = Evaluator(CfaConfig())
     for entry in decode_feed(gzip.decompress(feed.read_bytes())):
         evaluator.step(entry)
@@ -89,7 +90,7 @@ def after_outages_of_checks():
 
 
 def from_an_older_snapshot(name):
-    return lambda: Evaluator.restore(CfaConfig(), (SNAPSHOTS / name).read_bytes())
+    return lambda: Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / name).read_bytes()))
 
 
 @pytest.mark.slow

@@ -1,6 +1,5 @@
 about: A service recovers, and the engine is killed before it has confirmed that. At its start it escalates from its snapshot,
   before it has read the good results again.
-breaks: [a_crash_escalates_a_recovered_service]
 world:
   services:
   - {name: oak, within: 1}

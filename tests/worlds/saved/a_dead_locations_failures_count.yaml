@@ -1,6 +1,5 @@
 about: One location cannot reach a service, and dies. When the other location fails, the dead one's old failures make a partial
   failure. They count as downtime, and delay the all-clear.
-breaks: [all_clear, false_downtime]
 world:
   services:
   - {name: beech, team: green, address: 192.0.2.2, every: 30, within: 10, page_after: 10, remind: 120, has_extra_check: true}

@@ -1,6 +1,5 @@
 about: A page for another service lists a follower whose cause has just recovered. Twelve seconds later the follower outlasts
   that cause, and the same page comes again.
-breaks: [needless_repeated]
 world:
   services:
   - {name: beech, every: 20, within: 20, page_after: 45, remind: 120}

@@ -1,6 +1,5 @@
 about: A service returns while another team's service fails for the first time. It is put into that incident, and pages at
   once although the flapping rule applies to it.
-breaks: [a_return_begins_with_another_teams_failure]
 world:
   services:
   - {name: alder, every: 10, page_after: 20}

@@ -1,6 +1,5 @@
 about: A job stops, and the engine is killed for one second when the run is due. It counts as off since its last snapshot,
   so the run is excused and the page comes a whole period late.
-breaks: [a_short_crash_excuses_a_job]
 world:
   services:
   - {name: oak, every: 60, is_job: true}
