@@ -41,5 +41,5 @@ class FeedStatus:
 
     def state(self, url: str) -> FeedState:
         """Return it as the API shows it."""
-        error = self.error if self.is_known else "not asked yet"
+        error = self.error if self.is_known else "not contacted yet"
         return FeedState(url=url, ok=error is None, since=self._since, error=error)

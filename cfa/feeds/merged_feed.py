@@ -45,7 +45,7 @@ class MergedFeed:
         self._last_error = ""
         self.on_missed_entries: Callable[[], None] = lambda: None
         self._clock = clock
-        self._states = {name: FeedState(url=name, ok=False, since=None, error="not asked yet") for name in feeds}
+        self._states = {name: FeedState(url=name, ok=False, since=None, error="not contacted yet") for name in feeds}
 
     def _create_merger(self, index: int, received_at: float) -> FeedMerger:
         return FeedMerger(

@@ -11,14 +11,14 @@ from pathlib import Path
 import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage
-from cfa.incidents.actions import RecordedAction
+from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.renaming import with_current_names
 from fivenines_core.model.renames import Renames
 
 logger = logging.getLogger("cfa")
 
-_TABLES = {"incidents": ("id", Incident), "actions": ("number", RecordedAction), "outages": ("id", RecordedOutage)}
+_TABLES = {"incidents": ("id", Incident), "actions": ("number", OperatorAction), "outages": ("id", RecordedOutage)}
 """The tables whose rows name services in their ``body``, each with its key column and the type of the body."""
 
 

@@ -6,7 +6,7 @@ the fault is gone. Then delete its function here.
 
 from collections.abc import Callable
 
-from tests.worlds.truth import CANARY_ABSENCES, LAPSE, SLACK, Truth, Violation
+from tests.worlds.truth import SLACK, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS
 
 
@@ -53,18 +53,6 @@ def a_clock_step_moves_a_jobs_deadline(truth: Truth, violation: Violation) -> bo
     return bool(truth.acts(CLOCK_STEPS, outage.at - job.every - SLACK, violation.at))
 
 
-def a_dead_locations_vote_shortens_downtime(truth: Truth, violation: Violation) -> bool:
-    """At a recovery, the old failure of a location that has just died completes the quorum, and dates the end."""
-    if violation.rule != "missing_downtime" or truth.world.locations < 3:
-        return False
-    outages = truth.outages(truth.services[violation.service])
-    return any(
-        max(outage.at, outage.end - LAPSE) < absence.at < outage.end
-        for outage in outages
-        for absence in truth.acts(CANARY_ABSENCES)
-    )
-
-
 def a_silenced_follower_holds_its_causes_alert(truth: Truth, violation: Violation) -> bool:
     """A pager's alert stays open for a muted follower that the pager was never told about."""
     if violation.rule != "all_clear" or not truth.destinations[violation.destination].is_pager:
@@ -91,7 +79,6 @@ KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
         a_pager_stays_quiet_after_a_mute,
         one_cause_pages_twice_after_a_mute,
         a_clock_step_moves_a_jobs_deadline,
-        a_dead_locations_vote_shortens_downtime,
         a_silenced_follower_holds_its_causes_alert,
     )
 }

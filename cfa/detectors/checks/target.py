@@ -122,9 +122,13 @@ class Target(msgspec.Struct, array_like=True):
             return
         # Each location times its retries from its own first failure. The outage is at least as long as theirs are.
         own_seconds = nth_latest((vote.failed_at - vote.failing_since for vote in down), needed)
+        down_until = max(end, start + own_seconds)
+        # When one location recovers, the old failure of a dying one may complete the quorum. That takes nothing back.
+        if self.is_down:
+            down_until = max(down_until, self.down_until)
         self.is_down = True
         self.down_from = start
-        self.down_until = max(end, start + own_seconds)
+        self.down_until = down_until
 
         # The failing locations may be a quorum only because others, which had reached it since, have fallen silent.
         reaching = [vote for vote in self.votes.values() if vote.is_up and vote.good_at > self.down_from]

@@ -12,7 +12,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
-from cfa.incidents.notification import Notification
+from cfa.state.older_notifications import decode_notification
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.detectors.servers.customer_calls import calls
@@ -169,7 +169,8 @@ def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
     story = Story({"blog": {}, "shop": {}, "wiki": {}})
     snapshot, sent = (zlib.decompress((SNAPSHOTS / f"three_outages.{end}").read_bytes()) for end in ("12", "12.sent"))
     story.evaluator = Evaluator.restore(story.config.cfa, snapshot)
-    story.upgrade(100, msgspec.json.decode(sent, type=list[Notification]))
+    rows = msgspec.json.decode(sent, type=list[msgspec.Raw])
+    story.upgrade(100, [decode_notification(bytes(row)) for row in rows])
     story.run(320, down("blog", "shop", "wiki"))
     acknowledged = {incident.services: incident.acknowledged_by for incident in story.evaluator.incidents()}
     assert acknowledged == {("blog",): None, ("shop",): "ada", ("wiki",): None}

@@ -1,6 +1,5 @@
 about: One of three locations dies in an outage. When the next one sees the recovery, the dead one's last failure completes
   the quorum, so the downtime ends seconds before the outage did.
-breaks: [a_dead_locations_vote_shortens_downtime]
 world:
   services:
   - {name: oak, every: 2, page_after: 10, retries: 0}

@@ -239,7 +239,7 @@ async def test_apprise_delivers_a_message_or_reports_the_failure_without_the_url
 
 def test_without_apprise_the_error_says_what_to_install(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setitem(__import__("sys").modules, "apprise", None)
-    with pytest.raises(RuntimeError, match=r"python -m pip install 'apprise>=1.9'"):
+    with pytest.raises(RuntimeError, match=r"python -m pip install 'apprise>=2.1'"):
         AppriseDestination("apprise", tmp_path, CONTEXT)
     assert by_apprise.REMEDY
 

@@ -8,6 +8,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector, CertificateWarning
 from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.detectors.checks.story import Story
@@ -54,7 +55,7 @@ def test_a_services_second_certificate_updates_its_ticket_and_a_closed_one_stays
     assert (other.event, more.event, more.incident.id) == ("opened", "updated", opened.incident.id)
     (fewer,) = renewed(evaluator, 2)
     assert fewer.incident.blast_radius.endpoints == ("cart-tls",)
-    assert [one.event for one in evaluator._resolve(opened.incident.id)] == ["closed"]
+    assert [one.event for one in evaluator._resolve(opened.incident.id, RESOLVED)] == ["closed"]
     assert evaluator.step(answered(160, ends=ENDS, check="cart-tls")) == []
 
 
