@@ -38,8 +38,10 @@ def count_requests(story, table):
 
 def places_of(name, stored, path=()):
     """Yield the path of each key or value that is this name, or a route of it."""
-    if isinstance(stored, str) and stored.partition("/")[0] == name:
-        yield path
+    if isinstance(stored, str):
+        is_sentence = " " in stored  # sentences stay as they were written
+        if stored.partition("/")[0] == name and not is_sentence:
+            yield path
     elif isinstance(stored, dict | list):
         for key, value in stored.items() if isinstance(stored, dict) else enumerate(stored):
             yield from places_of(name, key, (*path, "key"))
