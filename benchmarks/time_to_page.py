@@ -130,9 +130,9 @@ def run() -> Result:
     told = summary(run.whole for run in runs)
     figures = {
         "runs": float(len(runs)),
-        "p50_seconds": float(told["p50_seconds"] or 0.0),
-        "p95_seconds": float(told["p95_seconds"] or 0.0),
-        "worst_seconds": float(told["most_seconds"] or 0.0),
+        "p50_seconds": told.p50_seconds or 0.0,
+        "p95_seconds": told.p95_seconds or 0.0,
+        "worst_seconds": told.most_seconds or 0.0,
         **{
             f"{part}_p50_seconds": median(getattr(run, part) for run in runs) for part in ("probe", "decide", "deliver")
         },

@@ -19,6 +19,7 @@ from prometheus_client import CollectorRegistry
 from cfa.config.fire_drill import FireDrill
 from cfa.engine.background import Work
 from cfa.engine.engine import Engine
+from cfa.engine.views import overview_of
 from cfa.feeds.collector_client import CollectorClient
 from cfa.incidents.actions import OperatorAction
 from cfa.services.live import LiveUptime
@@ -109,7 +110,7 @@ class Features:
             engine.config.mitigation,
             Journal(engine.config.data_dir / MITIGATION_JOURNAL),
             incidents=engine.evaluator.incidents,
-            status=lambda: engine.evaluator.overview(engine.now()),
+            status=lambda: overview_of(engine.evaluator, engine.now()),
             note=note,
             leads=lambda: self.permit() > 0,
             clock=engine.now,

@@ -15,6 +15,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from aiohttp import web
+from msgspec.structs import replace
 from prometheus_client import CollectorRegistry
 
 from cfa.api.history import HistoryApi
@@ -51,6 +52,7 @@ from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import listener_url
+from fivenines_core.wire.api_monitoring import Delivery
 
 if TYPE_CHECKING:
     from cfa.deployments.mitigation.mitigator import CallHook
@@ -194,13 +196,16 @@ async def build(
         delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)
         registry = _build_registry(PROCESS, metrics, delivery_metrics, background)
 
-        def internal_status() -> dict[str, Any]:
-            liveness = {"heartbeat": heartbeat and heartbeat.view(), "pair": pair and pair.view()}
-            delivery = {**monitor.view, **liveness, "fire_drill": features.fire_drill_view()}
-            return {"delivery": delivery, "tasks": background.view()}
+        def delivery() -> Delivery:
+            return replace(
+                monitor.view,
+                heartbeat=heartbeat.view() if heartbeat else None,
+                pair=pair.view() if pair else None,
+                fire_drill=features.fire_drill_view(),
+            )
 
         uptime = _open_uptime(engine, store, stack)
-        api = Api(engine, store, metrics, registry, internal_status=internal_status, uptime=uptime)
+        api = Api(engine, store, metrics, registry, delivery=delivery, failed_tasks=background.view, uptime=uptime)
         app = _build_application(config, engine, api)
         features = Features(
             engine, store, uptime, registry, api.services.catalogue.store, ports.clock, permit, ports.call_hook

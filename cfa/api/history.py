@@ -11,9 +11,9 @@ import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from cfa.api.ledger_points import read_points
 from cfa.api.parameters import parse_choice, parse_time
@@ -22,6 +22,7 @@ from cfa.engine.engine import Engine
 from cfa.services import history
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_history import Graph, History, LocationCounts
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
 CACHE_SECONDS = 10.0
@@ -39,8 +40,8 @@ class _CachedGraphs:
 
     starts: range
     at: float | None = None
-    graphs: dict[str, dict[str, Any]] = field(default_factory=dict)
-    locations: dict[str, list[dict[str, Any]] | None] = field(default_factory=dict)
+    graphs: dict[str, Graph] = field(default_factory=dict)
+    locations: dict[str, list[LocationCounts] | None] = field(default_factory=dict)
     missing: dict[str, str] = field(default_factory=dict)
 
     @property
@@ -78,12 +79,18 @@ class HistoryApi:
             self._cache[starts, with_latency] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
-        common_fields = {"at": self._engine.now(), "range": range_name, "start": starts.start, "step": starts.step}
-        services = {
-            name: cached.graphs[name] | ({"locations": cached.locations[name]} if by_location else {}) for name in names
-        }
-        missing = [without_secrets(url) for url in cached.missing]
-        return json_response(common_fields | {"ledgers_missing": missing, "services": services})
+        graphs = {name: cached.graphs[name] for name in names}
+        if by_location:
+            graphs = {name: replace(graph, locations=cached.locations[name]) for name, graph in graphs.items()}
+        body = History(
+            at=self._engine.now(),
+            range=range_name,
+            start=starts.start,
+            step=starts.step,
+            ledgers_missing=[without_secrets(url) for url in cached.missing],
+            services=graphs,
+        )
+        return json_response(body)
 
     def _parse_steps(self, request: web.Request, names: Sequence[str]) -> tuple[str | None, range]:
         """Return the name of the requested range, if it has one, and the start times of its steps."""
@@ -122,11 +129,13 @@ class HistoryApi:
                 graph = history.build_fine_graph(starts, counts, points["latency", name], slow_ms)
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
-            cached.graphs[name] = graph | {
-                **history.uptime_graph(book.timeline(name) if self._has_uptime(name) else None, starts),
-                "interval_seconds": self._engine.config.services.get(name),
-                "incidents": history.incident_spans(incidents[name], name, starts),
-            }
+            if self._has_uptime(name):
+                graph = history.with_uptime(graph, book.timeline(name), starts)
+            cached.graphs[name] = replace(
+                graph,
+                interval_seconds=self._engine.config.services.get(name),
+                incidents=history.incident_spans(incidents[name], name, starts),
+            )
             await asyncio.sleep(0)
 
     def _has_uptime(self, name: str) -> bool:
@@ -136,7 +145,7 @@ class HistoryApi:
             return False
         return catalogue.numbers.get(name) in catalogue.checked or not catalogue.scopes_of(name)
 
-    async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[dict[str, Any]] | None:
+    async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[LocationCounts] | None:
         """Return a service's probes by location; None if a collector has graphs but not these, as older ones do."""
         checks, missing, cells = self._services.catalogue.endpoints_of(name), dict(cached.missing), []
         for first in range(0, len(checks), MAX_SERVICES):

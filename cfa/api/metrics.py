@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import chain
-from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.exposition import generate_latest
@@ -21,6 +20,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
 from cfa.statistics.metric_families import chunk_rows, counter, gauge, quantiles
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_status import Availability, Cell, Status
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""
@@ -41,18 +41,18 @@ class CfaMetrics(Collector):
     def __init__(self, engine: Engine, outbox: Outbox) -> None:
         self._engine = engine
         self._outbox = outbox
-        self.status: dict[str, Any] = {}
+        self.status = Status(at=0.0)
         self.pending: dict[str, int] = {}
         self.pages: dict[str, int] = {}
         self.refused: dict[str, int] = {}
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics for availability, incidents, deliveries and the feed."""
-        rows, engine = self.status["availability"], self._engine
+        rows, engine = self.status.availability, self._engine
         yield from _window_metrics([*rows, *as_tables(rows)])
-        untrusted = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
+        untrusted = {(host.host, host.zone): 1 for host in self.status.recused}
         yield gauge("cfa_recused", "1 for a canary host whose results are not trusted", untrusted, "host", "zone")
-        yield gauge("cfa_objective_ratio", "The default objective", self.status["objective"])
+        yield gauge("cfa_objective_ratio", "The default objective", self.status.objective)
         severities = Counter(page=0, ticket=0, watch=0)
         severities.update(
             incident.severity
@@ -82,7 +82,7 @@ class CfaMetrics(Collector):
         yield gauge("cfa_false_pages_per_year", "Configured tolerance for false pages per year", false_pages)
 
 
-def _window_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
+def _window_metrics(rows: list[Availability]) -> Iterator[Metric]:
     families = {
         "good": GaugeMetricFamily("cfa_window_good", "Good attempts within the rolling window", labels=_WINDOW_LABELS),
         "bad": GaugeMetricFamily("cfa_window_bad", "Bad attempts within the rolling window", labels=_WINDOW_LABELS),
@@ -92,15 +92,15 @@ def _window_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     }  # fmt: skip
     seen: dict[str, set[str]] = {}
     for row in rows:
-        kind, scope = "_".join(row["scope"]), "/".join(row["scope"].values())
+        kind, scope = "_".join(row.scope), "/".join(row.scope.values())
         scopes = seen.setdefault(kind, set())
         if kind not in SCOPE_KINDS or (scope not in scopes and len(scopes) >= MAX_SCOPES_PER_KIND):
             continue
         scopes.add(scope)
-        for window, values in row["windows"].items():
+        for window, values in row.windows.items():
             for name, family in families.items():
-                if values.get(name) is not None:
-                    family.add_metric([kind, scope, row["side"], window], values[name])
+                if (value := getattr(values, name)) is not None:
+                    family.add_metric([kind, scope, row.side, window], value)
     yield from families.values()
 
 
@@ -125,20 +125,20 @@ async def render_in_chunks(*sources: Iterable[Metric]) -> bytes:
     return b"".join(chain(*texts.values()))
 
 
-def matrix_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
+def matrix_metrics(rows: list[Cell]) -> Iterator[Metric]:
     """Return the metric families of the probe matrix, in chunks. Beyond the limit, cells with failures are kept."""
     if len(rows) > MAX_CELLS:
-        rows = sorted(rows, key=lambda row: not row["bad"])[:MAX_CELLS]
+        rows = sorted(rows, key=lambda row: not row.bad)[:MAX_CELLS]
     return chain.from_iterable(map(_matrix_families, chunk_rows(rows)))
 
 
-def _matrix_families(rows: list[dict[str, Any]]) -> Iterator[Metric]:
-    cells = {tuple(row[name] for name in _CELL_LABELS): row for row in rows}
+def _matrix_families(rows: list[Cell]) -> Iterator[Metric]:
+    cells = {(row.zone, row.endpoint, row.operation, row.connection): row for row in rows}
     results = ("good", "bad", "excluded", "unobserved")
-    attempts = {(*cell, result): row[result] for cell, row in cells.items() for result in results}
+    attempts = {(*cell, result): getattr(row, result) for cell, row in cells.items() for result in results}
     yield gauge("cfa_matrix_attempts", "Attempts of the last 60 seconds by result", attempts, *_CELL_LABELS, "result")
-    ratios = {cell: row["availability"] for cell, row in cells.items()}
+    ratios = {cell: row.availability for cell, row in cells.items()}
     yield gauge("cfa_matrix_availability_ratio", "good / (good + bad) in the last 60 seconds", ratios, *_CELL_LABELS)
-    ms = {(*cell, q / 100): row[f"latency_ms_p{q}"] for cell, row in cells.items() for q in (50, 99)}
+    ms = {(*cell, q / 100): getattr(row, f"latency_ms_p{q}") for cell, row in cells.items() for q in (50, 99)}
     seconds = {key: value and value / 1000 for key, value in ms.items()}
     yield quantiles("cfa_matrix_latency_seconds", "Latency of the last 60 seconds", seconds, *_CELL_LABELS, "quantile")

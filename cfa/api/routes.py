@@ -9,11 +9,11 @@ import ssl
 import time
 from collections import Counter
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
-import msgspec
 from aiohttp import web
 from aiohttp.typedefs import Handler
+from msgspec.structs import replace
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
@@ -29,7 +29,7 @@ from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.engine.views import filter_by_kind
+from cfa.engine.views import filter_by_kind, status_view
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
 from cfa.people.routes import OWN_PROOF_PATHS, PeopleApi
@@ -39,6 +39,8 @@ from cfa.state.database import StateStore
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health
+from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.ping import PING_PATH
 
 logger = logging.getLogger("cfa.api")
@@ -47,6 +49,8 @@ MAX_CONCURRENT_REQUESTS = 64
 MAX_REQUEST_BYTES = 16 * 1024
 STATUS_CACHE_SECONDS = 0.25
 """Lifetime of the cached status, which many viewers request at once."""
+
+HealthT = TypeVar("HealthT", bound=Health)
 
 
 def build_access(config: CfaConfig) -> AccessPolicy:
@@ -65,20 +69,22 @@ class Api:
         metrics: CfaMetrics,
         registry: CollectorRegistry,
         *,
-        internal_status: Callable[[], dict[str, Any]] = dict,
+        delivery: Callable[[], Delivery] = Delivery,
+        failed_tasks: Callable[[], list[FailedTask]] = list,
         uptime: LiveUptime | None = None,
     ) -> None:
-        """Create the API. ``internal_status`` returns the status sections on delivery and background tasks."""
+        """Create the API. ``delivery`` and ``failed_tasks`` return those sections of the status."""
         self._engine = engine
         self._store = store
         self._metrics = metrics
         self._registry = registry
-        self._internal_status = internal_status
-        self._status: tuple[float, dict[str, Any]] | None = None
+        self._delivery = delivery
+        self._failed_tasks = failed_tasks
+        self._status: tuple[float, Status] | None = None
         self._in_flight = 0
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
-        self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._health)
+        self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._with_health)
         self._by_location: ByLocationApi | None = None
         self._people = PeopleApi(engine, store, build_access(engine.config), self.operators.submit)
 
@@ -153,35 +159,32 @@ class Api:
         """Serve ``GET /v1/status``."""
         return json_response(self.current_status())
 
-    def current_status(self) -> dict[str, Any]:
+    def current_status(self) -> Status:
         """Return the evaluator's status plus the engine's own health, cached for a short time."""
         now = time.monotonic()
         if self._status is None or now - self._status[0] > STATUS_CACHE_SECONDS:
             self._status = (now, self.compute_status())
         return self._status[1]
 
-    def compute_status(self, limit: int | None = None) -> dict[str, Any]:
+    def compute_status(self, limit: int | None = None) -> Status:
         """Compute :meth:`current_status` without the cache, with up to ``limit`` scopes of each kind."""
-        engine, at = self._engine, self._engine.now()
-        status: dict[str, Any] = engine.evaluator.status(at, limit)
-        return {
-            **status,
-            **engine.evaluator.overview(at, engine.counter_incidents()),
-            "cells_answered": len(engine.responding_cells),
-            "cells_expected": engine.config.matrix_cells,
-            "incidents_open": status["incidents_open"] + len(engine.counter_incidents()),
-            **self._health(),
-        }
+        engine = self._engine
+        status = status_view(engine.evaluator, engine.now(), limit, engine.counter_incidents())
+        status = replace(status, cells_answered=len(engine.responding_cells), cells_expected=engine.config.matrix_cells)
+        return self._with_health(status)
 
-    def _health(self) -> dict[str, Any]:
-        engine, reason = self._engine, self._reason_not_ready()
-        return {
-            "ready": reason is None,
-            "reason": reason,
-            "feed_error": engine.feed_error,
-            "feeds": [msgspec.structs.asdict(feed) | {"url": without_secrets(feed.url)} for feed in engine.feeds],
-            **self._internal_status(),
-        }
+    def _with_health(self, body: HealthT) -> HealthT:
+        """Fill in what the evaluator does not know: the state of the feeds, the deliveries and the background tasks."""
+        reason = self._reason_not_ready()
+        return replace(
+            body,
+            ready=reason is None,
+            reason=reason,
+            feed_error=self._engine.feed_error,
+            feeds=[replace(feed, url=without_secrets(feed.url)) for feed in self._engine.feeds],
+            delivery=self._delivery(),
+            tasks=self._failed_tasks(),
+        )
 
     async def locations(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/locations``."""
@@ -189,7 +192,7 @@ class Api:
 
     async def availability(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/availability?scope=KIND``."""
-        rows = self.current_status()["availability"]
+        rows = self.current_status().availability
         kind = request.query.get("scope")
         if kind is not None:
             rows = filter_by_kind(rows, kind)
@@ -252,13 +255,13 @@ class Api:
         """Serve ``GET /metrics``."""
         self._metrics.pending = await self._store.run(self._store.pending_counts)
         self._metrics.pages = await self._store.run(self._store.pages_by_event)
-        status: dict[str, Any] = self._engine.evaluator.status(self._engine.now(), MAX_SCOPES_PER_KIND)
+        status = status_view(self._engine.evaluator, self._engine.now(), MAX_SCOPES_PER_KIND)
         self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)
         blips = await self.services.blip_counts()
         figures = await self._by_location.figures() if self._by_location else None
         body += await render_in_chunks(
-            matrix_metrics(status["matrix"]),
+            matrix_metrics(status.matrix),
             service_metrics(await self.services.board(), blips),
             location_metrics(self._engine.evaluator.locations(self._engine.now()), figures),
         )

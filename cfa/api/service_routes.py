@@ -13,6 +13,7 @@ from aiohttp import web
 from cfa.api.parameters import parse_choice, parse_page, parse_time, team_services
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
+from cfa.engine.views import active_mutes, overview_of, untrusted_hosts
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.search import matches_search
 from cfa.messages.view import incident_view
@@ -24,6 +25,7 @@ from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.state_rule import STATES
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
+from fivenines_core.wire.api_monitoring import Canaries, Monitoring
 
 BOARD_CACHE_SECONDS = 0.25
 BLIP_HISTORY_SECONDS = 30 * 86_400
@@ -35,12 +37,12 @@ SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "until", "li
 
 
 class ServicesApi:
-    """Handlers for ``/v1/services`` and incident search. ``health`` returns the engine's own health fields."""
+    """Handlers for ``/v1/services`` and incident search. ``with_health`` fills in the engine's own health."""
 
     def __init__(
-        self, engine: Engine, store: StateStore, uptime: LiveUptime, health: Callable[[], dict[str, Any]]
+        self, engine: Engine, store: StateStore, uptime: LiveUptime, with_health: Callable[[Monitoring], Monitoring]
     ) -> None:
-        self._engine, self._store, self.uptime, self._health = engine, store, uptime, health
+        self._engine, self._store, self.uptime, self._with_health = engine, store, uptime, with_health
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
@@ -105,20 +107,22 @@ class ServicesApi:
             self.catalogue.services_of(incident)
         )
 
-    def _monitoring_status(self, at: float) -> dict[str, Any]:
+    def _monitoring_status(self, at: float) -> Monitoring:
         evaluator = self._engine.evaluator
-        overview: dict[str, Any] = evaluator.overview(at, self._engine.counter_incidents())
-        targets, report_times = overview.pop("targets"), evaluator.observers.last_seen_at.values()
-        return {
-            **overview,
-            **self._health(),
-            "canaries": {"heard": sum(at - last <= BLIND_SECONDS for last in report_times), "known": len(report_times)},
-            "targets_down": [target for target in targets if not target["up"]],
-            "destination_titles": dict(self._engine.config.inventory.destinations),
-            "recused": evaluator.observers.view(),
-            "mutes": evaluator.triage.active_mutes(at),
-            "services_not_followed": len(self.catalogue.not_followed),
-        }
+        overview = overview_of(evaluator, at, self._engine.counter_incidents())
+        report_times = evaluator.observers.last_seen_at.values()
+        heard = sum(at - last <= BLIND_SECONDS for last in report_times)
+        monitoring = Monitoring(
+            state=overview.state,
+            data_age_seconds=overview.data_age_seconds,
+            canaries=Canaries(heard=heard, known=len(report_times)),
+            targets_down=[target for target in overview.targets if not target.up],
+            destination_titles=dict(self._engine.config.inventory.destinations),
+            recused=untrusted_hosts(evaluator),
+            mutes=active_mutes(evaluator, at),
+            services_not_followed=len(self.catalogue.not_followed),
+        )
+        return self._with_health(monitoring)
 
     async def _get_service(self, request: web.Request) -> web.Response:
         name = request.match_info["name"]

@@ -10,7 +10,6 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from math import inf
-from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import Destination, destinations_by_name
@@ -22,6 +21,7 @@ from cfa.detectors.rules.failing_destinations import backlog_of, broken_destinat
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, LOG, DeliveryBacklog, Notification, PendingNotification
 from cfa.state.database import StateStore
+from fivenines_core.wire import api_monitoring
 
 logger = logging.getLogger("cfa.delivery.dispatch")
 
@@ -56,8 +56,8 @@ class DeliveryMonitor:
         self._is_reading_backlog = is_reading_backlog
         self._time_to_page_at = -inf
         self._disk_failed_at = -inf
-        self._time_to_page: dict[str, Any] = summary(())
-        self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._time_to_page}
+        self._time_to_page = summary(())
+        self.view = api_monitoring.Delivery(time_to_page=self._time_to_page)
         """The ``delivery`` section of the status."""
 
     def can_reach_nobody(self) -> bool:
@@ -66,7 +66,7 @@ class DeliveryMonitor:
         paging = {aliases[name] for name, settings in self._configured.items() if settings.pages_someone}
         if not paging:
             return self._store.is_in_memory and self._outbox.names == (LOG,)
-        broken = {row["name"] for row in self.view["destinations"] if row["broken"]}
+        broken = {destination.name for destination in self.view.destinations if destination.broken}
         return paging <= broken
 
     async def run(self) -> None:
@@ -142,20 +142,18 @@ class DeliveryMonitor:
             self._time_to_page_at = now
             since = now // 60 * 60 - TIME_TO_PAGE_WINDOW_SECONDS  # in whole minutes, so that the query repeats
             self._time_to_page = summary(await store.poll(store.times_to_page, since))
-        self.view = {
-            "destinations": [
-                {
-                    "name": name,
-                    "pending": pending.get(name, 0),
-                    "page_waits_seconds": round(now - failing[name].waits_since, 3) if name in failing else 0.0,
-                    "last_error": failing[name].error if name in failing else self._outbox.remarks.get(name),
-                    "taken_at": self._outbox.delivered_at.get(name),
-                    "broken": name in unhealthy,
-                }
-                for name in self._configured
-            ],
-            "time_to_page": self._time_to_page,
-        }
+        destinations = [
+            api_monitoring.Destination(
+                name=name,
+                pending=pending.get(name, 0),
+                page_waits_seconds=round(now - failing[name].waits_since, 3) if name in failing else 0.0,
+                last_error=failing[name].error if name in failing else self._outbox.remarks.get(name),
+                taken_at=self._outbox.delivered_at.get(name),
+                broken=name in unhealthy,
+            )
+            for name in self._configured
+        ]
+        self.view = api_monitoring.Delivery(destinations=destinations, time_to_page=self._time_to_page)
 
     def _evaluate_destinations(
         self, unhealthy: dict[str, DeliveryBacklog], now: float, incidents: list[Incident]

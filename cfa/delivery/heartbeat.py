@@ -16,6 +16,7 @@ from cfa.delivery.destinations.alert import rfc3339
 from cfa.delivery.destinations.alertmanager import ALERTS
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
+from fivenines_core.wire.api_monitoring import HeartbeatState
 
 logger = logging.getLogger("cfa.delivery.heartbeat")
 
@@ -110,9 +111,15 @@ class HeartbeatSender:
         """Seconds since the last accepted heartbeat; None before the first."""
         return None if self.sent_at is None else max(0.0, self._clock() - self.sent_at)
 
-    def view(self) -> dict[str, Any]:
+    def view(self) -> HeartbeatState:
         """Return the ``heartbeat`` section of the status."""
-        return {"sent_at": self.sent_at, "last_error": self.error, **self.outcomes}
+        return HeartbeatState(
+            sent_at=self.sent_at,
+            last_error=self.error,
+            sent=self.outcomes["sent"],
+            failed=self.outcomes["failed"],
+            withheld=self.outcomes["withheld"],
+        )
 
     async def close(self) -> None:
         """Close the HTTP connections."""

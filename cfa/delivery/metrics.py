@@ -9,6 +9,7 @@ from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.outbox import Outbox
 from cfa.statistics.metric_families import counter, gauge, quantiles
+from fivenines_core.wire.api_monitoring import TimeToPageSummary
 
 ACTIVE = ("cfa_active", "1 while this alarm engine is the active one and sends notifications")
 
@@ -31,17 +32,17 @@ class DeliveryMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the delivery metrics. The 30-day statistics come from the database, so they survive a restart."""
         yield self._time_to_page()
-        stats = self._monitor.view["time_to_page"]
-        month = {"0.5": stats["p50_seconds"], "0.95": stats["p95_seconds"], "1": stats["most_seconds"]}
+        stats = self._monitor.view.time_to_page or TimeToPageSummary()
+        month = {"0.5": stats.p50_seconds, "0.95": stats.p95_seconds, "1": stats.most_seconds}
         yield quantiles(
             "cfa_time_to_page_month_seconds",
             "Time from first failure to first delivered page, over 30 days",
             month,
             "quantile",
         )
-        rows = self._monitor.view["destinations"]
-        broken = {row["name"]: row["broken"] for row in rows}
-        waits = {row["name"]: row["page_waits_seconds"] for row in rows}
+        rows = self._monitor.view.destinations
+        broken = {row.name: row.broken for row in rows}
+        waits = {row.name: row.page_waits_seconds for row in rows}
         yield gauge("cfa_destination_broken", "1 while a destination fails to accept pages", broken, "destination")
         yield gauge("cfa_page_waits_seconds", "Age of the oldest page whose delivery failed", waits, "destination")
         yield counter(

@@ -9,6 +9,8 @@ from collections import Counter
 from collections.abc import Iterable
 from math import ceil
 
+from fivenines_core.wire.api_monitoring import TimeToPageSummary
+
 BUCKETS_SECONDS = (0.5, 1.0, 2.0, 3.0, 5.0, 8.0, 13.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1800.0)
 FIRST = "first"
 """The ``destination`` label of the histogram that counts only each incident's earliest delivery."""
@@ -55,14 +57,14 @@ class TimeToPage:
         return histograms
 
 
-def summary(seconds: Iterable[float]) -> dict[str, float | int | None]:
+def summary(seconds: Iterable[float]) -> TimeToPageSummary:
     """Return the count, median, 95th percentile and maximum, by nearest rank; None where there are no values."""
     ordered = sorted(seconds)
     if not ordered:
-        return {"pages": 0, "p50_seconds": None, "p95_seconds": None, "most_seconds": None}
+        return TimeToPageSummary()
 
     def rank(fraction: float) -> float:
         position = ceil(fraction * len(ordered))
         return round(ordered[position - 1], 3)
 
-    return {"pages": len(ordered), "p50_seconds": rank(0.5), "p95_seconds": rank(0.95), "most_seconds": rank(1.0)}
+    return TimeToPageSummary(pages=len(ordered), p50_seconds=rank(0.5), p95_seconds=rank(0.95), most_seconds=rank(1.0))

@@ -9,7 +9,6 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import Any
 
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
@@ -17,6 +16,7 @@ from prometheus_client.registry import Collector
 from cfa.delivery.commit import Committer
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.statistics.metric_families import counter, gauge
+from fivenines_core.wire.api_monitoring import FailedTask
 
 logger = logging.getLogger("cfa.upkeep")
 
@@ -58,7 +58,7 @@ class BackgroundTasks(Collector):
             await committer.decide(partial(evaluate, self.tasks, now=now), since=since)
             await self._sleep(POLL_SECONDS)
 
-    def view(self) -> list[dict[str, Any]]:
+    def view(self) -> list[FailedTask]:
         """Return the ``tasks`` section of the status: the tasks that have failed since the process started."""
         return [task.view(self._clock()) for task in self.tasks.values() if task.failures]
 

@@ -13,7 +13,7 @@ pages nobody twice.
 """
 
 from collections.abc import Iterable
-from dataclasses import asdict, replace
+from dataclasses import replace
 from math import ceil
 from typing import Self
 
@@ -23,12 +23,10 @@ from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
 from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
-from cfa.engine.views import availability_view, targets_view
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incidents.source import Source
-from cfa.statistics.current_cells import current_cells
 from fivenines_core.model.subject import is_check, part_of, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
@@ -305,51 +303,9 @@ class Evaluator(EvaluatorState):
 
     # --- Views ---
 
-    def status(self, at: float, limit: int | None = None) -> dict[str, object]:
-        """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""
-        cells = self.statistics.matrix.view(max(at, self.at), self.statistics.objective.allowed())
-        answered, expected = self.statistics.matrix.responding_cells, self.config.matrix_cells
-        return {
-            "at": at,
-            "region": self.config.region,
-            "time_zone": self.config.inventory.time_zone,
-            "objective": self.config.objectives.default,
-            "ready": answered >= max(1, expected),
-            "cells_answered": answered,
-            "cells_expected": expected or len(self.statistics.matrix.cells),
-            **self.overview(at),
-            "matrix": current_cells(cells, self.config),
-            "availability": self.availability(at, limit),
-            "seen_late": self.counters.slow_to_detect() if self.counters else [],
-            "recused": self.observers.view(),
-            "incidents_open": sum(incident.state == "open" for incident in self.incidents()),
-            "false_pages_per_year": self.config.false_pages_per_year,
-            "mutes": [asdict(mute) for mute in self.triage.active_mutes(max(at, self.at))],
-        }
-
-    def overview(self, at: float, others: Iterable[Incident] = ()) -> dict[str, object]:
-        """Return the fields of the status that need no counting: data age, alarm state and server health.
-
-        ``others`` are the incidents of the counter pipeline.
-        """
-        age = None if self.canary_at is None else max(0.0, at - self.canary_at)
-        blind = (age is None or age > BLIND_SECONDS) and self.config.inventory.expects_results
-        is_failing = (self.tables and self.tables.alerts.open) or self.checks.groups.state.open or self.jobs.open
-        is_alarm = is_failing or any(
-            incident.state == "open" and incident.severity == "page" and not incident.is_internal
-            for incident in (*others, *self.incidents())
-        )
-        state = "INSUFFICIENT_DATA" if blind else "ALARM" if is_alarm else "OK"
-        return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
-
     def locations(self, at: float) -> Fleet:
         """Return the body of ``GET /v1/locations``."""
         return fleet_status(self.fleet, self.config.inventory, max(at, self.at))
-
-    def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
-        """Return the status's ``availability`` section: the rolling windows of each scope, for reads and writes."""
-        self.statistics.windows.advance(max(at, self.at))
-        return availability_view(self.statistics, max(at, self.at), limit)
 
     # --- Snapshots ---
 

@@ -1,19 +1,28 @@
-"""Build the JSON of ``GET /v1/status`` and ``GET /v1/availability`` from the evaluator's rolling counts (pure).
+"""Build the bodies of ``GET /v1/status`` and ``GET /v1/availability`` from the evaluator's state (pure).
 
 Availability is reported per scope: a region, a zone, a service and so on. In the arrays of counts, ``node`` is the
 index of a scope, and ``side`` selects reads or writes. A scope's ``family`` is its kind, such as ``zone``.
 """
 
-from itertools import groupby, islice
-from typing import Any
+from collections.abc import Sequence
+from typing import NamedTuple
 
-from cfa.config.policy import KINDS, WINDOWS
-from cfa.detectors.servers.server_view import ServersView
+import msgspec
+import numpy as np
+from msgspec.structs import asdict, replace
+from numpy.typing import NDArray
+
+from cfa.config.policy import BLIND_SECONDS, KINDS, WINDOWS
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import Incident
 from cfa.statistics.cube import SIDES, scope_of
+from cfa.statistics.current_cells import current_cells
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, jeffreys_interval, verdict
 from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds
 from cfa.statistics.windows import BAD, EXCLUDED, GOOD, Counts
+from fivenines_core.wire.api_monitoring import MuteSettings, Target, UntrustedHost
+from fivenines_core.wire.api_status import Availability, Cell, Month, Status, Window
 
 SHOWN_FAMILIES = (
     "region",
@@ -27,75 +36,178 @@ SHOWN_FAMILIES = (
     "partition",
 )
 """The kinds of scope that are shown. Routers, storage nodes and canary hosts are counted only to locate failures."""
+LONGEST_WINDOW = -1
 
 
-def availability_view(statistics: CanaryStatistics, at: float, limit: int | None = None) -> list[dict[str, object]]:
+class Overview(NamedTuple):
+    """The fields of the status that need no counting."""
+
+    state: str
+    data_age_seconds: float | None
+    targets: list[Target]
+
+
+# --- The status ---
+
+
+def status_view(
+    evaluator: Evaluator, at: float, limit: int | None = None, counter_incidents: Sequence[Incident] = ()
+) -> Status:
+    """Return what the evaluator knows of the status, with up to ``limit`` scopes of each kind.
+
+    ``counter_incidents`` are the open incidents of the counter pipeline.
+    """
+    config = evaluator.config
+    matrix = evaluator.statistics.matrix
+    latest = max(at, evaluator.at)
+    cells = matrix.view(latest, evaluator.statistics.objective.allowed())
+    seen_late = evaluator.counters.slow_to_detect() if evaluator.counters else []
+    own_open = sum(incident.state == "open" for incident in evaluator.incidents())
+    overview = overview_of(evaluator, at, counter_incidents)
+    return Status(
+        at=at,
+        region=config.region,
+        time_zone=config.inventory.time_zone,
+        objective=config.objectives.default,
+        ready=matrix.responding_cells >= max(1, config.matrix_cells),
+        cells_answered=matrix.responding_cells,
+        cells_expected=config.matrix_cells or len(matrix.cells),
+        state=overview.state,
+        data_age_seconds=overview.data_age_seconds,
+        targets=overview.targets,
+        matrix=msgspec.convert(current_cells(cells, config), list[Cell]),
+        availability=availability_view(evaluator, at, limit),
+        seen_late=msgspec.convert(seen_late, list[Availability]),
+        recused=untrusted_hosts(evaluator),
+        incidents_open=own_open + len(counter_incidents),
+        false_pages_per_year=config.false_pages_per_year,
+        mutes=active_mutes(evaluator, latest),
+    )
+
+
+def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Incident] = ()) -> Overview:
+    """Return the alarm state, the age of the canaries' newest result, and the state of each scraped server."""
+    age = None if evaluator.canary_at is None else max(0.0, at - evaluator.canary_at)
+    has_recent_results = age is not None and age <= BLIND_SECONDS
+    if evaluator.config.inventory.expects_results and not has_recent_results:
+        state = "INSUFFICIENT_DATA"
+    elif _is_alarm(evaluator, counter_incidents):
+        state = "ALARM"
+    else:
+        state = "OK"
+    targets = [
+        Target(target=each.target, zone=each.zone, role=each.role, up=each.up, at=each.at, detail=each.detail)
+        for _, each in sorted(evaluator.servers.targets.items())
+    ]
+    return Overview(state, age, targets)
+
+
+def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bool:
+    """Return whether tables, checks or jobs have an open alert, or a page is open that is not about the engine."""
+    has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
+    if has_failing_tables or evaluator.checks.groups.state.open or evaluator.jobs.open:
+        return True
+    return any(
+        incident.state == "open" and incident.severity == "page" and not incident.is_internal
+        for incident in (*counter_incidents, *evaluator.incidents())
+    )
+
+
+def untrusted_hosts(evaluator: Evaluator) -> list[UntrustedHost]:
+    """Return the canary hosts whose results are not used."""
+    return msgspec.convert(evaluator.observers.view(), list[UntrustedHost])
+
+
+def active_mutes(evaluator: Evaluator, at: float) -> list[MuteSettings]:
+    """Return the silences and maintenance windows that are in force."""
+    return msgspec.convert(evaluator.triage.active_mutes(at), list[MuteSettings], from_attributes=True)
+
+
+# --- Availability ---
+
+
+def availability_view(evaluator: Evaluator, at: float, limit: int | None = None) -> list[Availability]:
     """Return a read row and a write row for each observed scope, with its rolling windows and the UTC month so far.
 
-    ``limit`` caps the number of scopes of each kind. If the month began before the oldest counts held in memory, its
-    ``whole`` field is false, and the complete value must come from the collector's database.
+    ``limit`` caps the number of scopes of each kind.
     """
-    rows: list[dict[str, object]] = []
+    statistics = evaluator.statistics
+    latest = max(at, evaluator.at)
+    statistics.windows.advance(latest)
     sums = statistics.windows.sums
-    # Estimate how soon an outage would be noticed. One failed probe is enough, because canaries then retry at once.
-    attempts = sums[:WINDOWS_UP_TO_DAY, ..., [GOOD, BAD]].sum(axis=-1)
-    detection_seconds = seconds_to_detect(attempts.reshape(WINDOWS_UP_TO_DAY, -1), 1).reshape(-1, len(SIDES))
-    shown_scopes = sorted(
-        (SHOWN_FAMILIES.index(family), values, i)
-        for i, (family, values) in enumerate(statistics.cube.nodes)
-        if family in SHOWN_FAMILIES
-    )
-    is_seen = sums[-1].any(axis=(1, 2))
-    families = groupby((item for item in shown_scopes if is_seen[item[2]]), key=lambda item: item[0])
-    shown_scopes = [item for _, members in families for item in islice(members, limit)]
-    months, is_complete = statistics.windows.month_to_date(at, [node for _, _, node in shown_scopes])
-    for (family, _, node), month in zip(shown_scopes, months, strict=True):
-        for side, name in enumerate(SIDES):
-            if sums[-1, node, side].any():
-                windows = {w: counts_view(statistics, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
-                this_month = counts_view(statistics, month[side], node) | {"whole": is_complete}
-                scope = scope_of(statistics.cube.nodes[node])
-                seconds_to_notice = to_json_seconds(
-                    max(detection_seconds[node, side], KINDS[SHOWN_FAMILIES[family]].sustained_seconds)
-                )
-                row = {"scope": scope, "side": name, "windows": windows, "month": this_month}
-                rows.append(row | {"outage_seen_after_seconds": seconds_to_notice})
+    nodes = _shown_nodes(statistics, limit)
+    months, is_month_whole = statistics.windows.month_to_date(latest, nodes)
+    detection_seconds = _detection_seconds(sums)
+
+    rows = []
+    for node, month_counts in zip(nodes, months, strict=True):
+        family, _ = statistics.cube.nodes[node]
+        allowed = statistics.allowed(node)
+        for side, side_name in enumerate(SIDES):
+            if not sums[LONGEST_WINDOW, node, side].any():
+                continue
+            windows = {name: _window(sums[index, node, side], allowed) for index, (name, _) in enumerate(WINDOWS)}
+            month = _window(month_counts[side], allowed)
+            seen_after_seconds = max(detection_seconds[node, side], KINDS[family].sustained_seconds)
+            row = Availability(
+                scope=scope_of(statistics.cube.nodes[node]),
+                side=side_name,
+                windows=windows,
+                month=Month(**asdict(month), whole=is_month_whole),
+                outage_seen_after_seconds=to_json_seconds(seen_after_seconds),
+            )
+            rows.append(row)
     return rows
 
 
-def filter_by_kind(rows: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
+def _shown_nodes(statistics: CanaryStatistics, limit: int | None) -> list[int]:
+    """Return the scopes that have any counts, by kind and then by name, with up to ``limit`` of each kind."""
+    scopes = statistics.cube.nodes
+    has_counts = statistics.windows.sums[LONGEST_WINDOW].any(axis=(1, 2))
+    by_family: dict[str, list[int]] = {family: [] for family in SHOWN_FAMILIES}
+    for node, (family, _) in enumerate(scopes):
+        if family in by_family and has_counts[node]:
+            by_family[family].append(node)
+    shown = []
+    for nodes in by_family.values():
+        by_name = sorted(nodes, key=scopes.__getitem__)
+        shown += by_name[:limit]
+    return shown
+
+
+def _detection_seconds(sums: Counts) -> NDArray[np.float64]:
+    """Estimate how soon an outage would be noticed, by node and side."""
+    attempts = sums[:WINDOWS_UP_TO_DAY, ..., [GOOD, BAD]].sum(axis=-1)
+    failures_needed = 1  # after one failed probe, the canaries retry at once
+    seconds = seconds_to_detect(attempts.reshape(WINDOWS_UP_TO_DAY, -1), failures_needed)
+    return seconds.reshape(-1, len(SIDES))
+
+
+def _window(counts: Counts, allowed: float) -> Window:
+    """Return counts with the figures derived from them. ``allowed`` is the failure ratio that the objective allows."""
+    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
+    good = max(0, int(counts[GOOD]))
+    bad = max(0, int(counts[BAD]))
+    fewest_failing, most_failing = jeffreys_interval(bad, good + bad) if good + bad else (None, None)
+    return Window(
+        good=good,
+        bad=bad,
+        excluded=int(counts[EXCLUDED]),
+        availability=availability(good, bad),
+        availability_low=None if most_failing is None else 1 - most_failing,
+        availability_high=None if fewest_failing is None else 1 - fewest_failing,
+        burn_rate=burn_rate(good, bad, allowed),
+        budget_remaining=budget_remaining(good, bad, allowed),
+        verdict=str(verdict(good, bad, allowed)),
+    )
+
+
+def filter_by_kind(rows: list[Availability], kind: str) -> list[Availability]:
     """Return the availability rows with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
     wanted = set(kind.replace("×", "_").split("_"))
-    return [row for row in (*rows, *as_tables(rows)) if set(row["scope"]) == wanted]
+    return [row for row in (*rows, *as_tables(rows)) if set(row.scope) == wanted]
 
 
-def as_tables(rows: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def as_tables(rows: list[Availability]) -> list[Availability]:
     """Return copies of the service rows with the scope key ``table``, for queries and alerts that use that name."""
-    return [row | {"scope": {"table": row["scope"]["service"]}} for row in rows if set(row["scope"]) == {"service"}]
-
-
-def counts_view(statistics: CanaryStatistics, counts: Counts, node: int) -> dict[str, object]:
-    """Return a scope's counts with the statistics derived from them. A value that cannot be known is None."""
-    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
-    good, bad = (max(0, int(counts[kind])) for kind in (GOOD, BAD))
-    allowed = statistics.allowed(node)
-    low, high = jeffreys_interval(bad, good + bad) if good + bad else (None, None)
-    return {
-        "good": good,
-        "bad": bad,
-        "excluded": int(counts[EXCLUDED]),
-        "availability": availability(good, bad),
-        "availability_low": None if high is None else 1 - high,
-        "availability_high": None if low is None else 1 - low,
-        "burn_rate": burn_rate(good, bad, allowed),
-        "budget_remaining": budget_remaining(good, bad, allowed),
-        "verdict": str(verdict(good, bad, allowed)),
-    }
-
-
-def targets_view(servers: ServersView) -> list[dict[str, object]]:
-    """Return the ``targets`` section of the status: the state of each scraped server."""
-    return [
-        {"target": t.target, "zone": t.zone, "role": t.role, "up": t.up, "at": t.at, "detail": t.detail}
-        for _, t in sorted(servers.targets.items())
-    ]
+    return [replace(row, scope={"table": row.scope["service"]}) for row in rows if set(row.scope) == {"service"}]

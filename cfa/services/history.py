@@ -2,14 +2,16 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from typing import Any
 
 import numpy as np
+from msgspec.structs import replace
 
 from cfa.incidents.incident import Incident
 from cfa.services.uptime import Timeline, Uptime
+from cfa.services.window_counts import GOOD_AND_BAD
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
+from fivenines_core.wire.api_history import Graph, IncidentSpan, LocationCounts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.service_points import Point
@@ -24,6 +26,8 @@ MAX_STEPS = 120
 MAX_SPAN_SECONDS = MAX_STEPS * LEDGER_STEPS[-1]
 CANARIES = 0
 """The index of canary probes in ``SOURCES``."""
+OUTCOMES = 2
+"""The length of a point's counts: good and bad."""
 
 
 def step_starts(name: str, at: float) -> range:
@@ -36,69 +40,92 @@ def step_starts(name: str, at: float) -> range:
 def steps_between(start: float, end: float, at: float, *, is_probed: bool) -> range:
     """Return the start times of the shortest steps that cover ``start`` to ``end``, as of ``at``."""
     is_in_memory = is_probed and start >= at - FINE_SECONDS
-    steps = (*FINE_STEPS, *LEDGER_STEPS) if is_in_memory else LEDGER_STEPS
-    step = next((step for step in steps if end - start <= MAX_STEPS * step), steps[-1])
-    return range(int(start) // step * step, (int(end) // step + 1) * step, step)
+    choices = (*FINE_STEPS, *LEDGER_STEPS) if is_in_memory else LEDGER_STEPS
+    long_enough = [step for step in choices if end - start <= MAX_STEPS * step]
+    step = min(long_enough, default=max(choices))
+    return _covering(start, end, step)
 
 
 def ledger_starts(starts: range) -> range:
     """Return the steps in which the ledger is read: ``starts``, or the five-minute intervals around shorter steps."""
     if starts.step >= INTERVAL_SECONDS:
         return starts
-    first, last = (at // INTERVAL_SECONDS * INTERVAL_SECONDS for at in (starts[0], starts[-1]))
-    return range(first, last + INTERVAL_SECONDS, INTERVAL_SECONDS)
+    return _covering(min(starts), max(starts), INTERVAL_SECONDS)
+
+
+def _covering(start: float, end: float, step: int) -> range:
+    """Return the start times of the steps from the one that contains ``start`` to the one that contains ``end``."""
+    first = int(start) // step * step
+    last = int(end) // step * step
+    return range(first, last + step, step)
 
 
 def build_graph(
     starts: range, outcomes: Sequence[Point], latencies: Sequence[Point], slow_ms: float | None = None
-) -> dict[str, Any]:
+) -> Graph:
     """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts.
 
     Only one source of counts is used: canary probes if there are any, otherwise request counters.
     """
     source = min((point.source for point in outcomes), default=None)
-    counts = _sum_by_step(starts, outcomes, source, 2).tolist()
-    return {
-        "source": None if source is None else "counters" if source else "canaries",
-        "good": [good if good + bad else None for good, bad in counts],
-        "bad": [bad if good + bad else None for good, bad in counts],
-        **_quantiles(_sum_by_step(starts, latencies, source, BUCKETS), slow_ms),
-    }
+    counts = _sum_by_step(starts, outcomes, source, OUTCOMES).tolist()
+    histograms = _sum_by_step(starts, latencies, source, BUCKETS)
+    return Graph(
+        source=_source_name(source),
+        good=[good if good + bad else None for good, bad in counts],
+        bad=[bad if good + bad else None for good, bad in counts],
+        p50_ms=_quantiles(histograms, 0.5, slow_ms),
+        p99_ms=_quantiles(histograms, 0.99, slow_ms),
+    )
 
 
-def build_fine_graph(
-    starts: range, counts: Counts, latencies: Sequence[Point], slow_ms: float | None = None
-) -> dict[str, Any]:
+def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point], slow_ms: float | None = None) -> Graph:
     """Return a graph whose steps are shorter than the ledger's, from the probe ``counts[step]`` of the last hour.
 
     Only the ledger has latencies, so a step with successes gets those of the five minutes that it lies in.
     """
-    intervals = ledger_starts(starts)
-    outcomes = [
-        Point("", CANARIES, start, row[:2]) for start, row in zip(starts, counts.tolist(), strict=True) if any(row[:2])
-    ]
-    coarse = _quantiles(_sum_by_step(intervals, latencies, CANARIES, BUCKETS), slow_ms)
+    outcomes = []
+    for start, good_and_bad in zip(starts, counts[:, GOOD_AND_BAD].tolist(), strict=True):
+        if any(good_and_bad):
+            outcomes.append(Point("", CANARIES, start, good_and_bad))
     graph = build_graph(starts, outcomes, ())
-    return graph | {
-        name: [
-            values[(start - intervals.start) // intervals.step] if good else None
-            for start, good in zip(starts, graph["good"], strict=True)
-        ]
-        for name, values in coarse.items()
-    }
+
+    intervals = ledger_starts(starts)
+    histograms = _sum_by_step(intervals, latencies, CANARIES, BUCKETS)
+
+    def latency_by_step(fraction: float) -> list[float | None]:
+        by_interval = _quantiles(histograms, fraction, slow_ms)
+        by_step = []
+        for start, good in zip(starts, graph.good, strict=True):
+            interval = (start - intervals.start) // intervals.step
+            by_step.append(by_interval[interval] if good else None)
+        return by_step
+
+    return replace(graph, p50_ms=latency_by_step(0.5), p99_ms=latency_by_step(0.99))
 
 
-def uptime_graph(timeline: Timeline | None, starts: range) -> dict[str, Any]:
-    """Return the uptime and downtime per step; None for unwatched steps, and for a service without a timeline."""
-    if timeline is None:
-        return {"uptime": None, "downtime_seconds": None, "uptime_estimated": False}
-    first, unwatched = timeline.watched[0][0] if timeline.watched else starts.stop, Uptime()
-    steps = [timeline.uptime(at, at + starts.step, 1.0) if at + starts.step > first else unwatched for at in starts]
-    return {
-        "uptime": [step.uptime for step in steps],
-        "downtime_seconds": [step.downtime_seconds for step in steps],
-        "uptime_estimated": any(step.uptime_estimated for step in steps),
-    }
+def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
+    """Add the uptime and downtime per step; None for unwatched steps."""
+    watched_from = min((start for start, _ in timeline.watched), default=starts.stop)
+    steps = []
+    for start in starts:
+        end = start + starts.step
+        if end > watched_from:
+            steps.append(timeline.uptime(start, end, objective=1.0))  # a graph shows no budget, so any objective does
+        else:
+            steps.append(Uptime())
+    return replace(
+        graph,
+        uptime=[step.uptime for step in steps],
+        downtime_seconds=[step.downtime_seconds for step in steps],
+        uptime_estimated=any(step.uptime_estimated for step in steps),
+    )
+
+
+def _source_name(source: int | None) -> str | None:
+    if source is None:
+        return None
+    return "canaries" if source == CANARIES else "counters"
 
 
 def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, width: int) -> Counts:
@@ -109,37 +136,39 @@ def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, wid
     return sums
 
 
-def _quantiles(histograms: Counts, slow_ms: float | None) -> dict[str, list[float | None]]:
+def _quantiles(histograms: Counts, fraction: float, slow_ms: float | None) -> list[float | None]:
     bounds = latency_bounds(slow_ms)
-    return {f"p{q}_ms": [quantile(histogram, q / 100, bounds) for histogram in histograms] for q in (50, 99)}
+    return [quantile(histogram, fraction, bounds) for histogram in histograms]
 
 
-def sum_by_location(cells: Iterable[Point]) -> list[dict[str, Any]]:
+def sum_by_location(cells: Iterable[Point]) -> list[LocationCounts]:
     """Return the good and bad probes of each check from each location, over all steps."""
-    sums: dict[tuple[str, str], Counts] = defaultdict(lambda: np.zeros(2, np.int64))
+    sums: dict[tuple[str, str], Counts] = defaultdict(lambda: np.zeros(OUTCOMES, np.int64))
     for point in cells:
         sums[point.location, point.service] += point.counts
     return [
-        {"location": location, "check": check, "good": int(good), "bad": int(bad)}
+        LocationCounts(location=location, check=check, good=int(good), bad=int(bad))
         for (location, check), (good, bad) in sorted(sums.items())
     ]
 
 
-def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -> list[dict[str, Any]]:
+def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -> list[IncidentSpan]:
     """Return the outages of a service that overlap the steps, oldest first. A reopened incident has several.
 
     In a grouped incident each service has its own times. One that was never down for its own ``page_after`` gets the
     severity ``watch``.
     """
-    periods: list[dict[str, Any]] = []
+    spans = []
     for incident in incidents:
         part = next((part for part in incident.affected if part.service == service), None)
         severity = incident.severity if part is None or part.was_due else "watch"
-        recovered_at = part.recovered_at if part else None
-        periods += [
-            {"id": incident.id, "severity": severity, "start": start, "end": end}
-            | ({"recovered_at": recovered_at} if end is None and recovered_at else {})
-            for start, end in incident.outages(service)
-            if start < starts.stop and (end is None or end >= starts.start)
-        ]
-    return sorted(periods, key=lambda span: span["start"])
+        for start, end in incident.outages(service):
+            overlaps = start < starts.stop and (end is None or end >= starts.start)
+            if not overlaps:
+                continue
+            span = IncidentSpan(id=incident.id, severity=severity, start=start, end=end)
+            # The service works again, but the incident stays open until the recovery has lasted.
+            if end is None and part and part.recovered_at:
+                span = replace(span, recovered_at=part.recovered_at)
+            spans.append(span)
+    return sorted(spans, key=lambda span: span.start)

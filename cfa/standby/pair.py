@@ -37,6 +37,7 @@ from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_monitoring import EnginePair
 from fivenines_core.wire.ping import PING_PATH
 from fivenines_core.wire.troubles import TroubleKind
 
@@ -188,18 +189,18 @@ class PairMember(Collector):
             while self._store.write_count() == writes and asyncio.get_running_loop().time() < deadline:
                 await asyncio.sleep(POLL_SECONDS)
 
-    def view(self) -> dict[str, Any]:
+    def view(self) -> EnginePair:
         """Return the ``pair`` section of the status."""
-        return {
-            "name": self._pair.name,
-            "active": self.active,
-            "epoch": self._lease.epoch,
-            "lease_seconds_left": round(self._lease.remaining(), 3),
-            "takeovers": self.takeovers,
-            "holder": self._pair.name if self.active else self._lease.other_holder,
-            "lag_seconds": self.lag_seconds,
-            "problem": self._name_problem or (None if self._follower is None else self._follower.problem),
-        }
+        return EnginePair(
+            name=self._pair.name,
+            active=self.active,
+            epoch=self._lease.epoch,
+            lease_seconds_left=round(self._lease.remaining(), 3),
+            takeovers=self.takeovers,
+            holder=self._pair.name if self.active else self._lease.other_holder,
+            lag_seconds=self.lag_seconds,
+            problem=self._name_problem or (None if self._follower is None else self._follower.problem),
+        )
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics for role, takeovers and replication lag."""
@@ -229,8 +230,9 @@ class PairMember(Collector):
             )
 
         async def status(_: web.Request) -> web.Response:
-            pair = self.view() | {"peer_console": self._peer_console_url()}
-            return web.json_response({"ready": False, "delivery": {"pair": pair}, "tasks": self._background.view()})
+            pair = msgspec.structs.replace(self.view(), peer_console=self._peer_console_url())
+            body = {"ready": False, "delivery": {"pair": pair}, "tasks": self._background.view()}
+            return web.json_response(msgspec.to_builtins(body))
 
         async def incidents(_: web.Request) -> web.Response:
             stored = await self._store.run(self._store.incidents)

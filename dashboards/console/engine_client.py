@@ -49,7 +49,7 @@ class Standby(Unavailable):
 
     def __init__(self, pair: EnginePair) -> None:
         super().__init__(f"Alarm engine {pair.name} stands by; {pair.holder or 'none'} is active")
-        self.active_console = pair.peer_console
+        self.active_console = pair.peer_console or None
 
 
 @dataclass(frozen=True, slots=True)

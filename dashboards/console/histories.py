@@ -12,10 +12,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from urllib.parse import urlencode
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
-from fivenines_core.wire.api_history import History, Series
+from fivenines_core.wire.api_history import Graph, History, Series
 
 REFRESH_SECONDS = 4.0
 STALE_SECONDS = 10.0
@@ -103,5 +103,10 @@ class HistoryCache:
             history = await self._engine.read(query.path(names), History, LONG_TIMEOUT_SECONDS)
         except Unavailable:
             history = History(start=0.0, step=1.0)
-        common = {"start": history.start, "step": history.step, "is_partial": bool(history.ledgers_missing)}
-        return {name: replace(history.services.get(name, Series()), **common) for name in names}
+        series = {}
+        for name in names:
+            graph = history.services.get(name, Graph())
+            series[name] = Series(
+                **asdict(graph), start=history.start, step=history.step, is_partial=bool(history.ledgers_missing)
+            )
+        return series

@@ -4,13 +4,13 @@ import msgspec
 
 
 class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
-    """The time span of an incident. ``end`` is None while it is open."""
+    """The time span of an incident. ``end`` is None while it is open; only then can it have ``recovered_at``."""
 
     id: str = ""
     severity: str = "page"
     start: float
     end: float | None = None
-    recovered_at: float | None = None
+    recovered_at: float | msgspec.UnsetType | None = msgspec.UNSET
 
 
 class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
@@ -22,17 +22,14 @@ class LocationCounts(msgspec.Struct, frozen=True, kw_only=True):
     bad: int = 0
 
 
-class Series(msgspec.Struct, frozen=True, kw_only=True):
-    """One service over time. The console fills in the first three fields from its ``History``.
+class Graph(msgspec.Struct, frozen=True, kw_only=True):
+    """One service over time.
 
     A step without attempts is null. ``uptime`` and ``downtime_seconds`` are null for a service without uptime, and their
-    steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is null
-    unless it was requested and is known.
+    steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is sent
+    only on request, and is null if it is unknown.
     """
 
-    start: float = 0.0
-    step: float = 1.0
-    is_partial: bool = False
     good: list[int | None] = []
     bad: list[int | None] = []
     uptime: list[float | None] | None = None
@@ -43,7 +40,15 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     incidents: list[IncidentSpan] = []
     source: str | None = None
     interval_seconds: float | None = None
-    locations: list[LocationCounts] | None = None
+    locations: list[LocationCounts] | msgspec.UnsetType | None = msgspec.UNSET
+
+
+class Series(Graph, frozen=True, kw_only=True):
+    """A ``Graph`` with the fields that the console fills in from its ``History``."""
+
+    start: float = 0.0
+    step: float = 1.0
+    is_partial: bool = False
 
     @property
     def has_uptime(self) -> bool:
@@ -69,4 +74,4 @@ class History(msgspec.Struct, frozen=True, kw_only=True):
     start: float
     step: float
     ledgers_missing: list[str] = []
-    services: dict[str, Series] = {}
+    services: dict[str, Graph] = {}

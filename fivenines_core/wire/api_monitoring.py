@@ -43,8 +43,8 @@ class Span(msgspec.Struct, frozen=True, kw_only=True):
     ends_at: float
 
 
-class Mute(msgspec.Struct, frozen=True, kw_only=True):
-    """A silence or a maintenance window. ``next`` is the current occurrence, or else the upcoming one.
+class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
+    """A silence or a maintenance window.
 
     The times of a repeating window are those of the first; in the status, of the present one. ``exclude`` takes its
     downtime out of the figures, and ``needs`` maps dependent services to what they need.
@@ -67,6 +67,11 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
     expired_at: float | None = None
     expired_by: str | None = None
     needs: dict[str, list[str]] = {}
+
+
+class Mute(MuteSettings, frozen=True, kw_only=True):
+    """A silence or a maintenance window as it is listed. ``next`` is the current occurrence, or else the upcoming one."""
+
     next: Span | None = None
     in_force: bool = True
 
@@ -103,7 +108,10 @@ class Destination(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class EnginePair(msgspec.Struct, frozen=True, kw_only=True):
-    """An active/standby pair of alarm engines: ``name`` is this engine and ``holder`` the active one."""
+    """An active/standby pair of alarm engines: ``name`` is this engine and ``holder`` the active one.
+
+    Only a standby sends ``peer_console``.
+    """
 
     name: str
     holder: str | None = None
@@ -113,20 +121,35 @@ class EnginePair(msgspec.Struct, frozen=True, kw_only=True):
     takeovers: int = 0
     lag_seconds: float | None = None
     problem: str | None = None
-    peer_console: str | None = None
+    peer_console: str | msgspec.UnsetType | None = msgspec.UNSET
+
+
+class TimeToPageSummary(msgspec.Struct, frozen=True, kw_only=True):
+    """The seconds from the first failure until a page was delivered. They are null if there was no page."""
+
+    pages: int = 0
+    p50_seconds: float | None = None
+    p95_seconds: float | None = None
+    most_seconds: float | None = None
+
+
+class HeartbeatState(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The heartbeats to a dead man's switch since the start. A count is left out while it is 0."""
+
+    sent_at: float | None
+    last_error: str | None
+    sent: int = 0
+    failed: int = 0
+    withheld: int = 0
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of the destinations.
-
-    ``time_to_page`` has ``pages``, ``p50_seconds``, ``p95_seconds`` and ``most_seconds``. ``heartbeat`` has ``sent_at``,
-    ``last_error`` and ``sent``. ``fire_drill`` is the response of ``GET /v1/fire-drills`` without ``drills``.
-    """
+    """The state of the destinations. ``fire_drill`` is the response of ``GET /v1/fire-drills`` without ``drills``."""
 
     destinations: list[Destination] = []
     pair: EnginePair | None = None
-    time_to_page: dict[str, Any] | None = None
-    heartbeat: dict[str, Any] | None = None
+    time_to_page: TimeToPageSummary | None = None
+    heartbeat: HeartbeatState | None = None
     fire_drill: dict[str, Any] | None = None
 
 
@@ -150,7 +173,7 @@ class Health(msgspec.Struct, frozen=True, kw_only=True):
     data_age_seconds: float | None = None
     feed_error: str | None = None
     recused: list[UntrustedHost] = []
-    mutes: list[Mute] = []
+    mutes: list[MuteSettings] = []
     feeds: list[FeedState] = []
     delivery: Delivery = Delivery()
     tasks: list[FailedTask] = []

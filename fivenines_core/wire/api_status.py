@@ -39,16 +39,21 @@ class WindowCounts(msgspec.Struct, frozen=True, kw_only=True):
 class Window(WindowCounts, frozen=True, kw_only=True):
     """A window's counts, with the 95 % Jeffreys interval of the availability and the error budget.
 
-    Only a month has ``whole``, which is false if it began before the oldest counts in memory.
+    The windows of ``seen_late`` have no interval.
     """
 
     excluded: int = 0
-    whole: bool = True
-    availability_low: float | None = None
-    availability_high: float | None = None
+    availability_low: float | msgspec.UnsetType | None = msgspec.UNSET
+    availability_high: float | msgspec.UnsetType | None = msgspec.UNSET
     burn_rate: float | None = None
     budget_remaining: float | None = None
     verdict: str = "unobserved"
+
+
+class Month(Window, frozen=True, kw_only=True):
+    """The UTC month so far. ``whole`` is false if it began before the oldest counts in memory."""
+
+    whole: bool = True
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
@@ -57,7 +62,7 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
     scope: dict[str, str]
     side: str
     windows: dict[str, Window] = {}
-    month: Window | None = None
+    month: Month | msgspec.UnsetType | None = msgspec.UNSET
     outage_seen_after_seconds: float | None = None
 
 
@@ -66,7 +71,7 @@ class Status(Health, msgspec.Struct, frozen=True, kw_only=True):
 
     ``availability`` has the windows ``5m 30m 1h 6h 1d 7d 30d`` of the region, and of every service, zone, endpoint,
     zone × endpoint, operation, table and partition. ``seen_late`` has up to twenty such rows of tables that no canary
-    probes, where an outage would be detected late.
+    probes, where an outage would be detected late. They have no ``month``.
     """
 
     at: float

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
@@ -107,45 +107,6 @@ class ScriptedEvaluator(Evaluator):
     def incidents(self) -> list[Incident]:
         """Return all incidents."""
         return list(self.known.values())
-
-    def status(self, at: float, limit: int | None = None) -> dict[str, object]:
-        """A status of one cell."""
-        cell = {"zone": "az1", "endpoint": "standard", "operation": "write", "connection": "fresh", "verdict": "ok"}
-        counts = {"good": 30, "bad": 0, "excluded": 0, "unobserved": 0, "availability": 1.0, "latency_ms_p50": 4.0}
-        hosts = [{"host": "az3-canary-1", "zone": "az3", "since": at, "reasons": ["control_echo_failed"]}]
-        return {
-            **super().status(at),
-            "matrix": [{**cell, **counts, "latency_ms_p99": None, "last_at": at}],
-            "availability": self.availability(at),
-            "recused": hosts,
-            "targets": [],
-        }
-
-    def overview(self, at: float, others: Iterable[Incident] = ()) -> dict[str, object]:
-        """No server is known."""
-        return {"data_age_seconds": 0.0, "state": "OK", "targets": []}
-
-    def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
-        """The region and one zone × endpoint."""
-        window = {
-            "good": 9,
-            "bad": 1,
-            "availability": 0.9,
-            "burn_rate": 1000.0,
-            "budget_remaining": -9.0,
-            "verdict": "breach",
-        }
-        empty = {
-            "good": 0,
-            "bad": 0,
-            "availability": None,
-            "burn_rate": None,
-            "budget_remaining": 1.0,
-            "verdict": "unobserved",
-        }
-        windows = {"5m": window, "30d": empty}
-        scopes = ({"region": "local"}, {"zone": "az1", "endpoint": "fips"}, {"table": "orders", "partition": "p1"})
-        return [{"scope": scope, "side": "read", "windows": windows} for scope in scopes]
 
     def snapshot(self) -> bytes:
         """Its incidents."""

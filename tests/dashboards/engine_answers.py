@@ -33,10 +33,10 @@ def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dic
         points = [Point(name, 0, start, row[:2]) for start, row in zip(starts, counts, strict=True)]
         own = [incident for incident in incidents if name in catalogue.services_of(incident)]
         spans = history.incident_spans(own, name, starts)
-        uptime = history.uptime_graph(
-            board.book.timeline(name) if board.has_uptime[catalogue.numbers[name]] else None, starts
-        )
-        return history.build_graph(starts, points, ()) | uptime | {"incidents": spans, "locations": locations}
+        built = history.build_graph(starts, points, ())
+        if board.has_uptime[catalogue.numbers[name]]:
+            built = history.with_uptime(built, board.book.timeline(name), starts)
+        return msgspec.to_builtins(msgspec.structs.replace(built, incidents=spans)) | {"locations": locations}
 
     def graphs(query, now: float) -> dict:
         if "range" in query:

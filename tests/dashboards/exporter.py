@@ -11,6 +11,8 @@ from cfa.api import metrics as cfa_metrics
 from cluster.api.metrics import RouterMetrics
 from cluster.replica.metrics import GroupView, NodeMetrics
 from collector.ingest.metrics import Metrics as CollectorMetrics
+from fivenines_core.wire import api_status
+from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.observation import Connection, OperationClass
 from tests.dashboards import samples
 
@@ -85,8 +87,8 @@ def alarm_engine() -> Page:
     class Sample:
         def collect(self) -> list[Metric]:
             return [
-                *cfa_metrics._window_metrics(status["availability"]),
-                *cfa_metrics._matrix_families(status["matrix"]),
+                *cfa_metrics._window_metrics(read(status["availability"], list[api_status.Availability])),
+                *cfa_metrics._matrix_families(read(status["matrix"], list[api_status.Cell])),
             ]
 
     registry.register(Sample())

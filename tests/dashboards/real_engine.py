@@ -82,7 +82,7 @@ async def readers_of(evaluator: Evaluator, folder: Path, stored: Iterable[Incide
         store.apply(Commit(incidents=tuple((incident.opened_at, incident) for incident in stored)), evaluator.at)
         engine = Engine(config, store, EmptyFeed(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
         metrics = CfaMetrics(engine, Outbox(store, ()))
-        api = Api(engine, store, metrics, CollectorRegistry(), internal_status=lambda: {"delivery": {}, "tasks": []})
+        api = Api(engine, store, metrics, CollectorRegistry())
         async with TestServer(api.application()) as server:
             url, ready = str(server.make_url("")), asyncio.Event()
             settings = ConsoleConfig(port=free_port(), cfa=url)

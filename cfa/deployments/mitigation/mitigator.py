@@ -30,6 +30,7 @@ from cfa.deployments.mitigation.decision import (
     track_recovery,
 )
 from cfa.deployments.mitigation.hooks import HookFailed, Verb
+from cfa.engine.views import Overview
 from cfa.incidents.incident import Incident
 from fivenines_core.io.durable_files import replacing
 
@@ -80,7 +81,7 @@ class Mitigator:
         journal: Journal,
         *,
         incidents: Callable[[], Sequence[Incident]],
-        status: Callable[[], dict[str, Any]],
+        status: Callable[[], Overview],
         note: Note,
         leads: Callable[[], bool] = lambda: True,
         clock: Callable[[], float] = time.time,
@@ -140,8 +141,8 @@ class Mitigator:
         return MitigationInputs(
             at=self._clock(),
             incidents=tuple(self._incidents()),
-            blind=status.get("state") == "INSUFFICIENT_DATA",
-            zone_of_router={target["target"]: target["zone"] for target in status.get("targets", ())},
+            blind=status.state == "INSUFFICIENT_DATA",
+            zone_of_router={target.target: target.zone for target in status.targets},
             taken=tuple(self._journal.taken),
         )
 

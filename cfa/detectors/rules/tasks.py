@@ -2,11 +2,12 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, Self
+from typing import Self
 
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
+from fivenines_core.wire.api_monitoring import FailedTask
 
 FAILED, WORKS = "task_failed", "task_works_again"
 HEALTHY_AFTER_SECONDS = 600.0
@@ -47,16 +48,16 @@ class TaskStatus:
         """Return whether the task failed within the last :data:`HEALTHY_AFTER_SECONDS`."""
         return self.failed_at is not None and now - self.failed_at <= HEALTHY_AFTER_SECONDS
 
-    def view(self, now: float) -> dict[str, Any]:
+    def view(self, now: float) -> FailedTask:
         """Return this task's entry in the status API's ``tasks`` list."""
-        return {
-            "name": self.name,
-            "failures": self.failures,
-            "failed_at": self.failed_at,
-            "error": self.error,
-            "ill": self.is_unhealthy(now),
-            "begins_again_in_seconds": round(max(0.0, self.began_at - now), 3),
-        }
+        return FailedTask(
+            name=self.name,
+            failures=self.failures,
+            failed_at=self.failed_at,
+            error=self.error,
+            ill=self.is_unhealthy(now),
+            begins_again_in_seconds=round(max(0.0, self.began_at - now), 3),
+        )
 
 
 def is_about_task(incident: Incident) -> bool:

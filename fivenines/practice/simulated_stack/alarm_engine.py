@@ -6,6 +6,8 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from cfa.config import CfaConfig
 from cfa.config.destinations import destinations_by_name
 from cfa.deployments.mitigation.mitigator import CallHook
@@ -73,7 +75,8 @@ class SimulatedAlarmEngine:
 
     def status(self) -> dict[str, Any]:
         """Return ``GET /v1/status``, with only the region's availability, which is all that a drill reads."""
-        return self._engine.api.compute_status(limit=1)
+        status: dict[str, Any] = msgspec.to_builtins(self._engine.api.compute_status(limit=1))
+        return status
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents of ``GET /v1/incidents``."""

@@ -25,6 +25,7 @@ from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_store
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.api_monitoring import TimeToPageSummary
 from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.delivery.outbox_support import FakeDestination, ManualClock, closed, plan, put
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving, updated
@@ -181,10 +182,10 @@ async def test_a_broken_destination_opens_an_incident_that_is_sent_to_the_others
             assert broken.scope == {"destination": "oncall"}
             assert "HTTP 503" in broken.summary
             assert received(chat, broken.id) == received(log, broken.id) == ["trigger"]
-            row = next(one for one in rig.dispatch.view["destinations"] if one["name"] == "oncall")
-            assert row["broken"]
+            row = next(one for one in rig.dispatch.view.destinations if one.name == "oncall")
+            assert row.broken
             assert not rig.dispatch.can_reach_nobody()
-            assert row["page_waits_seconds"] > 30
+            assert row.page_waits_seconds > 30
             oncall.open = True
             await rig.pass_time(70)
     assert received(chat, broken.id) == received(log, broken.id) == ["trigger", "resolve"]
@@ -403,7 +404,7 @@ async def test_the_heartbeat_is_withheld_while_the_engine_is_not_evaluating(tmp_
         assert await watchdog.beat() == "sent"
         await watchdog.close()
     assert pings == [b"", b""]
-    assert sender.view()["sent"] == 1
+    assert sender.view().sent == 1
     (alerts,) = receiver.got
     assert alerts[0]["labels"] == {"alertname": "Watchdog", "severity": "none", "region": "local"}
     assert alerts[0]["endsAt"] > alerts[0]["startsAt"]
@@ -421,16 +422,16 @@ async def test_time_to_page_is_measured_from_the_first_failure(tmp_path: Path) -
         assert set(histograms) == {"log", "hook", "first"}
         assert dict(histograms["first"][0])["2"] == 1.0
         assert histograms["first"][1] == 2.0
-        assert summary(store.times_to_page(0.0)) == {
-            "pages": 1, "p50_seconds": 2.0, "p95_seconds": 2.0, "most_seconds": 2.0,
-        }  # fmt: skip
+        assert summary(store.times_to_page(0.0)) == TimeToPageSummary(
+            pages=1, p50_seconds=2.0, p95_seconds=2.0, most_seconds=2.0
+        )
 
 
 def test_percentiles_of_the_time_to_page_use_the_nearest_rank() -> None:
     """Without samples there are none."""
     found = summary(float(n) for n in range(1, 101))
-    assert (found["p50_seconds"], found["p95_seconds"], found["most_seconds"]) == (50.0, 95.0, 100.0)
-    assert summary(())["p50_seconds"] is None
+    assert (found.p50_seconds, found.p95_seconds, found.most_seconds) == (50.0, 95.0, 100.0)
+    assert summary(()).p50_seconds is None
     times = TimeToPage()
     times.observe("hook", "i", 10_000.0, first=False)
     assert times.histograms()["hook"][0][-1] == ("+Inf", 1.0)

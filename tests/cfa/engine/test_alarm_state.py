@@ -12,6 +12,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import overview_of, status_view
 from cfa.state.database import StateStore
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
@@ -38,8 +39,8 @@ def evaluated(fields):
 @pytest.mark.parametrize(("fields", "state"), [(HEALTHY, "OK"), (FAILING, "ALARM"), (SLOW, "ALARM")])
 def test_a_page_from_counters_is_an_alarm_and_hides_no_lack_of_data(fields, state):
     evaluator = evaluated(fields)
-    assert evaluator.status(evaluator.at)["state"] == state
-    assert evaluator.overview(evaluator.at + 60)["state"] == "INSUFFICIENT_DATA"  # the mitigator reads only this
+    assert status_view(evaluator, evaluator.at).state == state
+    assert overview_of(evaluator, evaluator.at + 60).state == "INSUFFICIENT_DATA"  # the mitigator reads only this
 
 
 @pytest.mark.parametrize(("severity", "state"), [("page", "ALARM"), ("ticket", "OK")])
@@ -49,4 +50,4 @@ async def test_a_page_of_the_counter_pipeline_is_an_alarm(tmp_path, severity, st
         engine = await Engine.open(CONFIG, store, object(), lambda _: evaluator, ("log",), clock=lambda: evaluator.at)
         engine.counter_pipeline = SimpleNamespace(open_incidents=lambda: [incident])
         api = Api(engine, store, CfaMetrics(engine, Outbox(store, ())), CollectorRegistry())
-        assert api.current_status()["state"] == state
+        assert api.current_status().state == state

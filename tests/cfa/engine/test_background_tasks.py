@@ -46,7 +46,7 @@ async def test_a_task_that_raises_is_restarted_with_growing_delays() -> None:
     await background.supervise("dispatch", work)
     assert times.slept == [1, 2, 4, 8, 16, 32, 60, 60, 1]
     (status,) = background.view()
-    assert (status["name"], status["failures"], status["error"]) == ("dispatch", 9, "KeyError: 'destination'")
+    assert (status.name, status.failures, status.error) == ("dispatch", 9, "KeyError: 'destination'")
 
 
 async def test_a_cancelled_task_is_not_restarted() -> None:

@@ -4,11 +4,13 @@ import time
 from collections.abc import Iterable
 from dataclasses import replace
 
+import msgspec
 import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import availability_view, status_view
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -157,8 +159,8 @@ def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
 def test_two_hours_of_failures_at_the_objectives_rate_page_nobody() -> None:
     evaluator, events = evaluate(sparse(2, 1e-4, 3))
     assert events == []
-    region = next(r for r in evaluator.availability(evaluator.at) if r["scope"] == {"region": "local"})
-    assert region["windows"]["1h"]["bad"] > 0  # type: ignore[index]
+    region = next(r for r in availability_view(evaluator, evaluator.at) if r.scope == {"region": "local"})
+    assert region.windows["1h"].bad > 0
 
 
 @pytest.mark.slow
@@ -166,8 +168,8 @@ def test_an_outage_that_arrives_an_hour_late_is_counted_but_opens_nothing() -> N
     late = [replace(e, received_at=e.received_at + 3_600) for e in outage()]
     evaluator, events = evaluate(late)
     assert events == []
-    region = next(r for r in evaluator.availability(evaluator.at) if r["side"] == "write")
-    assert region["windows"]["6h"]["bad"] > 50  # type: ignore[index]
+    region = next(r for r in availability_view(evaluator, evaluator.at) if r.side == "write")
+    assert region.windows["6h"].bad > 50
 
 
 @pytest.mark.slow
@@ -184,8 +186,8 @@ def test_an_untrusted_hosts_last_minute_is_subtracted_from_the_windows() -> None
     FAULTS["host_sick"](world, 10.0, 20.0, host="az1-canary-1", knows="yes")
     evaluator, events = evaluate(world.run(60))
     assert events == []
-    assert all(row["windows"]["5m"]["bad"] == 0 for row in evaluator.availability(evaluator.at))  # type: ignore[index]
-    assert evaluator.status(evaluator.at)["recused"] == []
+    assert all(row.windows["5m"].bad == 0 for row in availability_view(evaluator, evaluator.at))
+    assert status_view(evaluator, evaluator.at).recused == []
 
 
 @pytest.mark.slow
@@ -195,15 +197,15 @@ def test_results_that_were_never_counted_are_not_subtracted() -> None:
     world.recusals += [(10.0, 20.0, "az1-canary-1"), (25.0, 35.0, "az1-canary-1")]
     evaluator, _ = evaluate(world.run(45))
     assert evaluator.statistics.windows.sums.min() == 0
-    assert all(row["windows"]["5m"]["good"] > 0 for row in evaluator.availability(evaluator.at))  # type: ignore[index]
+    assert all(row.windows["5m"].good > 0 for row in availability_view(evaluator, evaluator.at))
 
 
 def test_a_snapshot_with_negative_counts_still_has_a_status() -> None:
     """Earlier versions could subtract counts twice. Such a window is unobserved, and the rest is shown."""
     evaluator, _ = evaluate(World().run(5))
     evaluator.statistics.windows.sums[0] = -3
-    rows = Evaluator.restore(CfaConfig(), evaluator.snapshot()).availability(evaluator.at)
-    assert {row["windows"]["5m"]["verdict"] for row in rows} == {"unobserved"}  # type: ignore[index]
+    rows = availability_view(Evaluator.restore(CfaConfig(), evaluator.snapshot()), evaluator.at)
+    assert {row.windows["5m"].verdict for row in rows} == {"unobserved"}
 
 
 @pytest.mark.slow
@@ -211,22 +213,24 @@ def test_windows_count_every_attempt_once() -> None:
     entries = list(World().run(30))
     evaluator, _ = evaluate(entries)
     attempts = sum(n for e in entries if e.vantage is Vantage.CANARY for r in e.readings for n in r.counts.values())
-    rows = [r for r in evaluator.availability(evaluator.at) if r["scope"] == {"region": "local"}]
-    assert sum(r["windows"]["5m"]["good"] for r in rows) == attempts  # type: ignore[index]
+    rows = [r for r in availability_view(evaluator, evaluator.at) if r.scope == {"region": "local"}]
+    assert sum(r.windows["5m"].good for r in rows) == attempts
 
 
 @pytest.mark.slow
 def test_the_status_has_the_documented_fields() -> None:
     """The status has the fields of the API page, 72 cells that answered, and every target."""
     evaluator, _ = evaluate(World().run(30))
-    status = evaluator.status(evaluator.at)
+    status = status_view(evaluator, evaluator.at)
     wanted = {"at", "region", "objective", "ready", "cells_answered", "cells_expected", "data_age_seconds", "matrix"}
-    assert wanted | {"availability", "recused", "targets", "incidents_open", "false_pages_per_year"} <= set(status)
-    assert (status["ready"], status["cells_answered"], status["state"]) == (True, 72, "OK")
-    matrix = status["matrix"]
+    assert wanted | {"availability", "recused", "targets", "incidents_open", "false_pages_per_year"} <= set(
+        msgspec.to_builtins(status)
+    )
+    assert (status.ready, status.cells_answered, status.state) == (True, 72, "OK")
+    matrix = status.matrix
     assert isinstance(matrix, list)
-    assert {cell["verdict"] for cell in matrix} == {"ok"}
-    assert all(2 <= cell["latency_ms_p50"] <= 5 for cell in matrix)
+    assert {cell.verdict for cell in matrix} == {"ok"}
+    assert all(2 <= cell.latency_ms_p50 <= 5 for cell in matrix)
 
 
 @pytest.mark.slow
@@ -237,15 +241,15 @@ def test_missing_data_is_not_reported_as_healthy() -> None:
     (events,) = evaluator.tick(later)
     assert (events.incident.finding, events.incident.severity, messages([events])) == ("monitoring_blind", "ticket", [])
     assert evaluator.tick(later + 1) == []
-    status = evaluator.status(later)
-    assert status["state"] == "INSUFFICIENT_DATA"
-    assert {(c["verdict"], c["availability"]) for c in status["matrix"]} == {("unobserved", None)}  # type: ignore[attr-defined]
+    status = status_view(evaluator, later)
+    assert status.state == "INSUFFICIENT_DATA"
+    assert {(c.verdict, c.availability) for c in status.matrix} == {("unobserved", None)}
 
 
 def test_an_evaluator_without_entries_reports_everything_as_unknown() -> None:
     evaluator = Evaluator(CfaConfig())
-    status = evaluator.status(START)
-    assert (status["ready"], status["state"], status["matrix"]) == (False, "INSUFFICIENT_DATA", [])
+    status = status_view(evaluator, START)
+    assert (status.ready, status.state, status.matrix) == (False, "INSUFFICIENT_DATA", [])
     assert evaluator.tick(START) == []
     assert Evaluator.restore(CfaConfig(), evaluator.snapshot()).incidents() == []
 

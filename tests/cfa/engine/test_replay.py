@@ -10,6 +10,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import status_view
 from cfa.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import START, World, dns_empty, power_off
@@ -54,7 +55,7 @@ async def run_until_killed(store: StateStore, batches: int, chance: random.Rando
 
     async def looked_at(events: Any, *, snapshot: bool) -> None:
         if chance.random() < 0.2:
-            engine.evaluator.status(engine.now())  # the API looks at any time, and looking must change nothing
+            status_view(engine.evaluator, engine.now())  # the API looks at any time, and looking must change nothing
         await commit(events, snapshot=snapshot and source.batches >= 0)  # a killed process saves nothing more
 
     engine._save = looked_at  # type: ignore[method-assign]

@@ -389,7 +389,7 @@ async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> Non
         registry = CollectorRegistry()
         outbox = Outbox(store, ())
         api = Api(engine, store, CfaMetrics(engine, outbox), registry)
-        assert api.current_status()["incidents_open"] == 1
+        assert api.current_status().incidents_open == 1
 
 
 @given(st.text(max_size=20), st.text(max_size=20))

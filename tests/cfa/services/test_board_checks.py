@@ -41,7 +41,7 @@ def test_after_a_blip_the_service_is_ok_and_the_blip_is_listed() -> None:
     board = ServiceBoard(evaluator, catalogue, (), evaluator.at)
     (blip,) = service_detail(evaluator, catalogue, board, 0, blips=blips).blips
     assert blip.closed_at - blip.first_failure_at == pytest.approx(6, abs=1)
-    assert [span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]
+    assert [span.severity for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]
 
 
 def test_a_successful_retry_makes_a_rarely_probed_service_ok() -> None:
@@ -57,12 +57,12 @@ def test_a_service_that_recovered_inside_a_grouped_incident_is_not_failing() -> 
     (incident,) = evaluator.incidents()
     assert (incident.state, set(incident.services)) == ("open", {"db", "shop"})
     assert [(name, row["state"]) for name, row in rows(evaluator).items()] == [("db", "failing"), ("shop", "ok")]
-    assert [incident_spans([incident], name, HOUR)[0]["end"] is None for name in ("db", "shop")] == [True, False]
+    assert [incident_spans([incident], name, HOUR)[0].end is None for name in ("db", "shop")] == [True, False]
 
 
 def test_a_service_that_never_was_due_has_no_disruption_in_a_grouped_incident() -> None:
     evaluator = run(20, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop", 60.0))
-    assert {span["severity"] for span in incident_spans(evaluator.incidents(), "shop", HOUR)} == {"watch"}
+    assert {span.severity for span in incident_spans(evaluator.incidents(), "shop", HOUR)} == {"watch"}
 
 
 def test_maintenance_of_one_service_in_a_group_leaves_the_other_failing() -> None:

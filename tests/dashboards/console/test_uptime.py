@@ -8,8 +8,9 @@ from cfa.config import CfaConfig, Objectives
 from cfa.engine.evaluator import Evaluator
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.history import uptime_graph
+from cfa.services.history import with_uptime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.wire.api_history import Graph
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT
 from fivenines_core.wire.observation import Observation, Outcome
 from tests.cfa.detectors.checks.story import Story
@@ -54,9 +55,9 @@ def test_a_service_whose_incident_is_held_open_is_healthy_only_while_it_succeeds
     row = board.row(0)
     assert (row.state, len(row.incidents)) == ("ok", 1)
     assert row.since == row.recovered_at == pytest.approx(START + 38, abs=1)
-    graph = uptime_graph(board.book.timeline("shop"), range(int(START) - 20, int(START) + 60, 10))
-    assert (graph["uptime"][0], graph["uptime"][-1]) == (None, 1.0)
-    assert sum(filter(None, graph["downtime_seconds"])) == row.downtime_seconds == pytest.approx(16, abs=2)
+    graph = with_uptime(Graph(), board.book.timeline("shop"), range(int(START) - 20, int(START) + 60, 10))
+    assert (graph.uptime[0], graph.uptime[-1]) == (None, 1.0)
+    assert sum(filter(None, graph.downtime_seconds)) == row.downtime_seconds == pytest.approx(16, abs=2)
     silent, again = board_of(evaluator, 120).row(0), board_of(watch(probes(60, {*TWICE, *range(55, 60)}))).row(0)
     assert [(each.state, each.recovered_at) for each in (silent, again)] == [("unknown", None), ("failing", None)]
 

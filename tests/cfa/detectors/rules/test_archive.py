@@ -5,6 +5,7 @@ import pytest
 from cfa.config import CfaConfig, DurabilityConfig
 from cfa.detectors.rules.archive import AGE, BUDGET, KEY, StalledArchiveDetector
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import status_view
 from cfa.incidents.open_incidents import OpenIncidents
 from cfa.messages.labels import alert_labels
 from collector.scrape.exposition import read
@@ -113,7 +114,7 @@ def test_the_ticket_survives_a_restart_of_the_evaluator():
     for second in range(30):
         evaluator.step(archive_entry(NOW + second, az1_1=70, az1_2=70))
     assert [i.scope for i in evaluator.incidents()] == [{"zone": "az1"}]
-    assert evaluator.status(NOW + 30)["incidents_open"] == 1
+    assert status_view(evaluator, NOW + 30).incidents_open == 1
     again = Evaluator.restore(CfaConfig(), evaluator.snapshot())
     assert again.incidents() == evaluator.incidents()
     assert again.step(archive_entry(NOW + 31, az1_1=70, az1_2=70)) == []

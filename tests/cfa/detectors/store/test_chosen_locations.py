@@ -6,6 +6,7 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import status_view
 from fivenines_core.model.inventory import Inventory
 from tests.cfa.engine.feeding import evaluate
 from tests.cfa.world import ENDPOINTS, REFUSED, START, ZONES, World
@@ -42,6 +43,6 @@ def test_a_location_that_others_contradict_still_gives_a_ticket():
 
 def test_the_matrix_leaves_out_a_location_that_is_no_longer_chosen():
     engine, _ = evaluate(World(scraping=False).run(3), evaluator({ENDPOINTS[0]: ("az2",)}))
-    matrix = engine.status(START + 4)["matrix"]
-    assert {cell["zone"] for cell in matrix if cell["endpoint"] == ENDPOINTS[0]} == {"az2"}
-    assert {cell["zone"] for cell in matrix if cell["endpoint"] == ENDPOINTS[1]} == set(ZONES)
+    matrix = status_view(engine, START + 4).matrix
+    assert {cell.zone for cell in matrix if cell.endpoint == ENDPOINTS[0]} == {"az2"}
+    assert {cell.zone for cell in matrix if cell.endpoint == ENDPOINTS[1]} == set(ZONES)

@@ -9,6 +9,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.engine.views import filter_by_kind
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
+from fivenines_core.wire.api_status import Availability
 from fivenines_core.wire.observation import OperationClass
 from tests.cfa.on_call import messages
 from tests.cfa.service_world import SHOPS, Fails, feed
@@ -144,8 +145,8 @@ def test_maintenance_of_a_service_mutes_it_and_nothing_else() -> None:
 
 def test_a_service_is_found_among_the_tables_too() -> None:
     """Programs that asked for ``scope=table`` before services had a scope of their own still find theirs."""
-    rows = [{"scope": {"service": "shop"}, "side": "read"}, {"scope": {"zone": "az1"}, "side": "read"}]
-    assert filter_by_kind(rows, "table") == [{"scope": {"table": "shop"}, "side": "read"}]
+    rows = [Availability(scope={"service": "shop"}, side="read"), Availability(scope={"zone": "az1"}, side="read")]
+    assert filter_by_kind(rows, "table") == [Availability(scope={"table": "shop"}, side="read")]
     assert filter_by_kind(rows, "service") == rows[:1]
     assert filter_by_kind(rows, "zone") == rows[1:]
 

@@ -8,6 +8,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.log import log_entry
 from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import availability_view
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import describe_incident
@@ -59,8 +60,8 @@ def test_responses_over_the_limit_page_as_slow_within_a_minute(hosts: int) -> No
     assert "slow" in text.splitlines()[0]
     assert "500 ms" in text
     assert "fail" not in text.splitlines()[0] + text.splitlines()[1]
-    shop = next(row for row in evaluator.availability(START + 260) if row["scope"] == {"service": "shop"})
-    assert shop["windows"]["5m"]["availability"] == 1.0
+    shop = next(row for row in availability_view(evaluator, START + 260) if row.scope == {"service": "shop"})
+    assert shop.windows["5m"].availability == 1.0
 
 
 @pytest.mark.slow
