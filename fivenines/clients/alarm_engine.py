@@ -22,8 +22,14 @@ from dashboards.console.banner import JUST_CLOSED_SECONDS
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import ServiceDetail, Services
+from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
+from fivenines_core.wire.notice import Notice
 
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
@@ -42,7 +48,8 @@ class RequestRejected(Exception):
 class AlarmEngineClient:
     """Client for the alarm engine at ``base_url``, e.g. ``http://127.0.0.1:8082``.
 
-    ``token`` is sent as a bearer token; operator actions need the operator token.
+    ``token`` is sent as a bearer token; operator actions need the operator token. A method whose name ends in
+    ``_json`` returns what the engine sent, with the fields that this release does not know.
     """
 
     def __init__(self, base_url: str, timeout_seconds: float = 3.0, token: str | None = None) -> None:
@@ -60,7 +67,11 @@ class AlarmEngineClient:
             token = first_readable_token(filter(None, (settings.read_token_file, settings.operator_token_file)))
         return cls(url or listener_url(settings.host, settings.port), timeout_seconds, token)
 
-    def status(self) -> dict[str, Any]:
+    def status(self) -> Status:
+        """Return the status; raise :class:`EngineUnreachable` if the engine is a standby."""
+        return read(self.status_json(), Status)
+
+    def status_json(self) -> dict[str, Any]:
         """Return ``GET /v1/status``.
 
         Two alarm engines can run as an active/standby pair. Raise :class:`EngineUnreachable` if this one is the
@@ -74,21 +85,33 @@ class AlarmEngineClient:
             )
         return status
 
-    def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
+    def incidents(self, state: str = "all", since: float | None = None) -> list[Incident]:
+        """Return the incidents, newest first."""
+        return read(self.incidents_json(state, since), list[Incident])
+
+    def incidents_json(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents of ``GET /v1/incidents``, newest first."""
         query = {"state": state} | ({"since": f"{since:.3f}"} if since is not None else {})
         incidents: list[dict[str, Any]] = self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")["incidents"]
         return incidents
 
-    def search(self, query: dict[str, str | int]) -> dict[str, Any]:
+    def search_json(self, query: dict[str, str | int]) -> dict[str, Any]:
         """Return the ``incidents`` that match the filters in ``query``, and their ``total``."""
         return self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")
 
-    def services(self, team: str = "") -> dict[str, Any]:
+    def services(self, team: str = "") -> Services:
+        """Return the overview of all services, or of one team's."""
+        return read(self.services_json(team), Services)
+
+    def services_json(self, team: str = "") -> dict[str, Any]:
         """Return ``GET /v1/services``: an overview that lists the services in the worst state."""
         return self._get("/v1/services" + (f"?team={urllib.parse.quote(team, errors='replace')}" if team else ""))
 
-    def service(self, name: str) -> dict[str, Any]:
+    def service(self, name: str) -> ServiceDetail:
+        """Return one service; raise :class:`RequestRejected` if there is none of that name."""
+        return read(self.service_json(name), ServiceDetail)
+
+    def service_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
 
@@ -105,12 +128,12 @@ class AlarmEngineClient:
         """Return the deployment decision of ``GET /v1/gate``; raise :class:`RequestRejected` if the query is invalid."""
         return self._get(f"/v1/gate?{urllib.parse.urlencode(query)}")
 
-    def status_and_incidents(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+    def status_and_incidents(self) -> tuple[Status, list[Incident]]:
         """Return the status, and the incidents that are open or that closed within the last minute."""
         status = self.status()
-        return status, self.incidents("all", status["at"] - JUST_CLOSED_SECONDS)
+        return status, self.incidents("all", status.at - JUST_CLOSED_SECONDS)
 
-    def pages(self, since: float) -> list[dict[str, Any]]:
+    def pages_json(self, since: float) -> list[dict[str, Any]]:
         """Return the pages of ``GET /v1/pages`` since the given time."""
         pages: list[dict[str, Any]] = self._get(f"/v1/pages?since={since:.3f}")["pages"]
         return pages
@@ -132,7 +155,11 @@ class AlarmEngineClient:
         """Send a test page now; raise :class:`RequestRejected` while a real page is open."""
         return self._request("POST", "/v1/fire-drills", {"by": by})
 
-    def incident(self, name: str) -> dict[str, Any]:
+    def incident(self, name: str) -> Incident:
+        """Return one incident; raise :class:`RequestRejected` if there is none of that name."""
+        return read(self.incident_json(name), Incident)
+
+    def incident_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/incidents/ID``; raise :class:`RequestRejected` if there is no such incident."""
         return self._get(f"/v1/incidents/{urllib.parse.quote(name, safe='')}")
 
@@ -149,8 +176,12 @@ class AlarmEngineClient:
         path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
         return self._request("POST", path, {"by": by, "text": text, **({"services": services} if services else {})})
 
-    def mutes(self, kind: str, *, everything: bool) -> list[dict[str, Any]]:
+    def mutes(self, kind: str, *, everything: bool) -> list[Mute]:
         """Return the silences or maintenance windows; ``kind`` is ``silences`` or ``maintenance``."""
+        return read(self.mutes_json(kind, everything=everything), list[Mute])
+
+    def mutes_json(self, kind: str, *, everything: bool) -> list[dict[str, Any]]:
+        """Return the list of ``GET /v1/silences`` or ``GET /v1/maintenance``."""
         mutes: list[dict[str, Any]] = self._get(f"/v1/{kind}?state={'all' if everything else 'active'}")[kind]
         return mutes
 
@@ -158,8 +189,12 @@ class AlarmEngineClient:
         """Create a silence or maintenance window and return it."""
         return self._request("POST", f"/v1/{kind}", fields)
 
-    def notices(self, *, everything: bool) -> list[dict[str, Any]]:
+    def notices(self, *, everything: bool) -> list[Notice]:
         """Return the status page's notices; with ``everything`` also those that have ended."""
+        return read(self.notices_json(everything=everything), list[Notice])
+
+    def notices_json(self, *, everything: bool) -> list[dict[str, Any]]:
+        """Return the list of ``GET /v1/notices``."""
         notices: list[dict[str, Any]] = self._get(f"/v1/notices?state={'all' if everything else 'active'}")["notices"]
         return notices
 

@@ -3,10 +3,9 @@
 These are warnings, not errors: a service can also be known only from the counters that its customers send.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
 from fnmatch import fnmatchcase
-from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.incidents.silence import patterns_in
@@ -14,6 +13,7 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_monitoring import Mute
 
 
 def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) -> Iterator[str]:
@@ -68,15 +68,15 @@ def _table_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
         yield from ((("cfa", "objectives", key, name), name) for name in objectives)
 
 
-def misfit_mutes(mutes: Iterable[Mapping[str, Any]], inventory: Inventory) -> Iterator[str]:
+def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
     """Yield a line for each ``service`` in a silence or window, as the API lists them, that matches no service."""
     for mute in mutes:
-        patterns = [inventory.renames.name(each) for each in patterns_in("service", mute["scope"].get("service", "*"))]
+        patterns = [inventory.renames.name(each) for each in patterns_in("service", mute.scope.get("service", "*"))]
         misfits = [each for each in patterns if not any(fnmatchcase(name, each) for name in inventory.services)]
-        kind = "silence" if mute["kind"] == "silence" else "maintenance window"
+        kind = "silence" if mute.kind == "silence" else "maintenance window"
         effect = "has no effect" if misfits == patterns else "applies only in part"
         for pattern in misfits if inventory.services else ():
-            yield f"the {kind} {mute['id']} {effect}: {unknown_service(pattern, inventory)}"
+            yield f"the {kind} {mute.id} {effect}: {unknown_service(pattern, inventory)}"
 
 
 def unknown_service(name: str, inventory: Inventory) -> str:

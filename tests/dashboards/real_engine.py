@@ -52,14 +52,16 @@ class Readers:
 
     async def incident(self, name: str) -> tuple[str, str]:
         """Return an incident's page and the output of ``incidents show``."""
-        shown = incident_text(read(await asyncio.to_thread(self.client.incident, name), IncidentView))
+        shown = incident_text(await asyncio.to_thread(self.client.incident, name))
         return await self.page(f"/incidents/{quote(name, safe='')}"), shown
 
     async def incident_list(self) -> str:
         """Return the output of ``incidents list``."""
         return printed(
             incident_table(
-                read((await asyncio.to_thread(self.client.search, {"limit": 1000}))["incidents"], list[IncidentView])
+                read(
+                    (await asyncio.to_thread(self.client.search_json, {"limit": 1000}))["incidents"], list[IncidentView]
+                )
             )
         )
 

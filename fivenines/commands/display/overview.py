@@ -6,7 +6,6 @@ its uptime and remaining budget. It has at most 23 lines, so that it fits a stan
 
 import textwrap
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -25,7 +24,6 @@ from fivenines.commands.display.views import (
 from fivenines_core.model.formatting import duration, local_time
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
-from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
@@ -42,7 +40,7 @@ MIN_SERVICES = 5
 
 
 def render_overview(
-    response: dict[str, Any],
+    overview: Services,
     width: int = 80,
     *,
     alone: bool = True,
@@ -53,7 +51,6 @@ def render_overview(
 
     ``alone`` is False when other regions share the screen.
     """
-    overview = read(response, Services)
     warnings = [_line(text, "yellow") for text in (*_fleet_warnings(fleet), *_monitoring_warnings(overview.monitoring))]
     head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS]]
     head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
@@ -79,11 +76,8 @@ def _fleet_warnings(fleet: Fleet | None) -> list[str]:
     return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
 
 
-def render_service_detail(
-    response: dict[str, Any], figures: ByLocation | None = None, width: int = 80
-) -> RenderableType:
+def render_service_detail(row: ServiceDetail, figures: ByLocation | None = None, width: int = 80) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
-    row = read(response, ServiceDetail)
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
     return Group(

@@ -9,7 +9,6 @@ import re
 import textwrap
 from datetime import datetime
 from decimal import ROUND_FLOOR, Decimal
-from typing import Any
 from zoneinfo import ZoneInfo
 
 from rich import box
@@ -26,7 +25,6 @@ from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
-from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
 from fivenines_core.wire.api_status import Cell, Status, Window
 from fivenines_core.wire.incident import TimelineEntry
@@ -66,12 +64,11 @@ def _new_table(title: str, padding: int = 1) -> Table:
     )
 
 
-def render_status(response: dict[str, Any], listed: list[dict[str, Any]]) -> RenderableType:
+def render_status(status: Status, incidents: list[Incident]) -> RenderableType:
     """Render the detailed status: banner, probe results, availability, open incidents and monitoring warnings.
 
-    ``listed`` has the open incidents, and those that closed within the last minute.
+    ``incidents`` has the open incidents, and those that closed within the last minute.
     """
-    status, incidents = read(response, Status), read(listed, list[Incident])
     sections: list[RenderableType] = [
         render_banner(status, incidents),
         *render_matrix(status.matrix),
@@ -303,9 +300,8 @@ def _format_timeline_entry(entry: TimelineEntry, time_zone: str) -> str:
     return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{services}{by}{note}"
 
 
-def format_recurrence(response: dict[str, Any]) -> str:
+def format_recurrence(mute: Mute) -> str:
     """Format a window's recurrence like ``Sundays at 02:00 Europe/Berlin, ``; return "" if it does not repeat."""
-    mute = read(response, Mute)
     if not mute.repeat:
         return ""
     first = datetime.fromtimestamp(mute.starts_at, ZoneInfo(mute.time_zone or "UTC"))
@@ -313,9 +309,8 @@ def format_recurrence(response: dict[str, Any]) -> str:
     return f"{days} at {first:%H:%M} {mute.time_zone}, "
 
 
-def mute_text(response: dict[str, Any], zone: str = "UTC") -> str:
+def mute_text(mute: Mute, zone: str = "UTC") -> str:
     """Format a silence or maintenance window as one line, with its times in the time zone ``zone``."""
-    mute = read(response, Mute)
     only = f" {'+'.join(mute.operations)}" if mute.operations else ""
     upto = "" if mute.severity == "page" else f" up to {mute.severity}"
     state = "" if mute.in_force else " (ended)" if mute.expired_at else " (not in force)"
@@ -323,5 +318,5 @@ def mute_text(response: dict[str, Any], zone: str = "UTC") -> str:
     ends_at = mute.expired_at or mute.span.ends_at
     comment = f": {escape_for_terminal(mute.comment)}" if mute.comment else ""
     times = f"{format_timestamp(mute.span.starts_at, zone)} – {format_timestamp(ends_at, zone)}"
-    what, when = f"{format_scope(mute.scope)}{only}{upto}", f"{format_recurrence(response)}{times}{excluded}"
+    what, when = f"{format_scope(mute.scope)}{only}{upto}", f"{format_recurrence(mute)}{times}{excluded}"
     return f"{mute.id}{state}  {what}  {when}  {mute.author}{comment}"

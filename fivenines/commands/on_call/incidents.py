@@ -25,7 +25,7 @@ from fivenines.commands.shared.options_operators import (
     operator_name,
 )
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
 
@@ -92,9 +92,9 @@ def incidents(
             case _ if team:
                 fail("fivenines incidents: write ack ID --team NAME, without --service.")
             case ["list"]:
-                _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
+                _print_list(client.search_json({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
-                _print_incident(client.incident(name), as_json)
+                _print_incident(client.incident_json(name), as_json)
             case ["note" | "publish" as verb, name, *text] if text:
                 _update(client, name, verb, by=by, text=" ".join(text), as_json=as_json)
             case ["ack" | "retract" | "resolve" as verb, name]:
@@ -107,28 +107,30 @@ def incidents(
         fail(f"fivenines incidents: {error}")
 
 
-def _failing_services(incident: dict[str, Any], team: str, inventory: Inventory) -> list[str]:
+def _failing_services(incident: Incident, team: str, inventory: Inventory) -> list[str]:
     """Return the team's failing services. Exit if there is none, because naming none would acknowledge all."""
     if team not in inventory.teams:
         fail(f"No team {team!r}. Configured: {', '.join(inventory.teams) or 'none'}.")
-    parts = incident.get("affected") or [{"service": incident["scope"].get("service"), "state": "failing"}]
-    failing = {part["service"] for part in parts if part["state"] == "failing"}
+    if incident.affected:
+        failing = [part.service for part in incident.affected if part.state == "failing"]
+    else:
+        failing = [incident.scope.get("service", "")]
     if not (own := [name for name in inventory.services_of(team) if name in failing]):
-        fail(f"No service of {team} is failing in {incident['id']}. To acknowledge all of it, leave out --team.")
+        fail(f"No service of {team} is failing in {incident.id}. To acknowledge all of it, leave out --team.")
     return own
 
 
 def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn:
-    matches = response["incidents"]
+    found = read(response, Incidents)
     if as_json:
-        print_json(matches)
-    elif matches:
-        Console().print(incident_table(read(matches, list[Incident])))
+        print_json(response["incidents"])
+    elif found.incidents:
+        Console().print(incident_table(found.incidents))
     else:
         typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
-    if response.get("total", 0) > len(matches):
-        typer.echo(f"These are the newest {len(matches):,} of {response['total']:,}.", err=True)
-    raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in matches) else 0)
+    if found.total > len(found.incidents):
+        typer.echo(f"These are the newest {len(found.incidents):,} of {found.total:,}.", err=True)
+    raise typer.Exit(FINDING if any(incident.state == "open" for incident in found.incidents) else 0)
 
 
 def _print_incident(response: dict[str, Any], as_json: bool) -> NoReturn:
@@ -146,8 +148,9 @@ def _update(
     _print_confirmation(updated, CONFIRMATIONS[action] + (f" {service} in" if service else ""), as_json)
 
 
-def _print_confirmation(incident: dict[str, Any], message: str, as_json: bool) -> None:
+def _print_confirmation(response: dict[str, Any], message: str, as_json: bool) -> None:
     if as_json:
-        print_json(incident)
+        print_json(response)
     else:
-        typer.echo(f"{message} {incident['id']} ({incident['state']}, {incident['severity']})")
+        incident = read(response, Incident)
+        typer.echo(f"{message} {incident.id} ({incident.state}, {incident.severity})")

@@ -46,6 +46,8 @@ from fivenines.commands.shared.options_operators import (
 )
 from fivenines.commands.shared.times import format_time_range
 from fivenines_core.model.time_zones import canonical_time_zone
+from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_reading import read
 
 _COUNTS_EXCLUDED = (
     "The ledger's counts of probes and requests, and the figures made from them, "
@@ -111,17 +113,16 @@ def add(
     if as_json:
         print_json(created)
     else:
-        _print_window(created, zone)
+        _print_window(read(created, Mute), zone)
 
 
-def _print_window(created: dict[str, Any], zone: ZoneInfo) -> None:
-    exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
-    window = created.get("next") or created
-    when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"], zone)
-    typer.echo(f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}")
-    if created.get("exclude"):
+def _print_window(created: Mute, zone: ZoneInfo) -> None:
+    exclusion_note = f"; exclusion {created.exclusion} of the ledger" if created.exclusion else ""
+    when = format_recurrence(created) + format_time_range(created.span.starts_at, created.span.ends_at, zone)
+    typer.echo(f"{created.id}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created.id}")
+    if created.exclude:
         typer.echo("Downtime within the window and its scope is excluded, to the second.")
-        typer.echo(_COUNTS_EXCLUDED if created["exclusion"] else _COUNTS_KEPT)
+        typer.echo(_COUNTS_EXCLUDED if created.exclusion else _COUNTS_KEPT)
 
 
 @maintenance.command("list")

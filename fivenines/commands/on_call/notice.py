@@ -61,15 +61,17 @@ def list_(
     Example: fivenines notice list
     """
     with exit_on_error("notice list"):
-        notices = operator_client(config, cfa).notices(everything=everything)
-    if as_json:
-        print_json(notices)
-        return
+        client = operator_client(config, cfa)
+        if as_json:
+            print_json(client.notices_json(everything=everything))
+            return
+        notices = client.notices(everything=everything)
     zone = load_effective_config(config).cfa.time_zone
     for each in notices:
-        state, about = " (ended)" if each["ended_at"] else "", ", ".join(each["services"]) or "whole page"
-        posted = local_time(each["posted_at"], zone, time.time())
-        typer.echo(escape_for_terminal(f"{each['id']}{state}  {about}  {posted}  {each['author']}: {each['text']}"))
+        state = " (ended)" if each.ended_at else ""
+        about = ", ".join(each.services) or "whole page"
+        posted = local_time(each.posted_at, zone, time.time())
+        typer.echo(escape_for_terminal(f"{each.id}{state}  {about}  {posted}  {each.author}: {each.text}"))
     if not notices:
         typer.echo("No notices.")
 

@@ -26,6 +26,8 @@ from fivenines.commands.shared.options_operators import (
     print_mutes,
 )
 from fivenines.commands.shared.times import format_time_range
+from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_reading import read
 
 silence = typer.Typer(
     help="Mute notifications about known problems. Monitoring and recording continue.\n\nExample: fivenines silence add --scope zone=az1 --for 1h",
@@ -72,8 +74,9 @@ def add(
     if as_json:
         print_json(created)
     else:
-        when = format_time_range(created["starts_at"], created["ends_at"], zone)
-        typer.echo(f"{created['id']}: {when}; end it with: fivenines silence expire {created['id']}")
+        mute = read(created, Mute)
+        when = format_time_range(mute.starts_at, mute.ends_at, zone)
+        typer.echo(f"{mute.id}: {when}; end it with: fivenines silence expire {mute.id}")
 
 
 @silence.command("list")

@@ -55,7 +55,13 @@ def status(
     console = Console()
     try:
         if as_json:
-            body = client.service(service) if service else client.services(team) if team else client.status()
+            body = (
+                client.service_json(service)
+                if service
+                else client.services_json(team)
+                if team
+                else client.status_json()
+            )
             print_json(body if team else body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
         view, is_open = build_screen(console.width)
@@ -91,18 +97,18 @@ def render_screen(
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
-        return render_service_detail(row, _by_location(client, service), width), bool(row["incidents"])
+        return render_service_detail(row, _by_location(client, service), width), bool(row.incidents)
     if team:
         overview = client.services(team)
-        return render_overview(overview, width, fleet=_fleet(client)), bool(overview["incidents_open"])
+        return render_overview(overview, width, fleet=_fleet(client)), bool(overview.incidents_open)
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
             overview = client.services()
             screen = render_overview(overview, width, fleet=_fleet(client), figures=_by_location(client))
-            return screen, bool(overview["incidents_open"])
+            return screen, bool(overview.incidents_open)
     engine_status, incidents = client.status_and_incidents()
     screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client)))
-    return screen, any(incident["state"] == "open" for incident in incidents)
+    return screen, any(incident.state == "open" for incident in incidents)
 
 
 def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:

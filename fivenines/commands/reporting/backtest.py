@@ -115,7 +115,7 @@ def _recorded_incidents(settings: Config, since: float, until: float, *, offline
     if offline:
         return read_recorded_incidents(settings.cfa.data_dir, since, until)
     client = AlarmEngineClient.from_config(settings.cfa)
-    return [Incident.from_json(incident) for incident in client.incidents(since=since)]
+    return [Incident.from_json(incident) for incident in client.incidents_json(since=since)]
 
 
 async def _replay(

@@ -57,7 +57,7 @@ async def _poll(config: Config, since: float, printed: dict[str, tuple[str, str]
         prefix = f"{name}: " if len(regions) > 1 else ""
         with contextlib.suppress(EngineUnreachable):
             for incident in await asyncio.to_thread(AlarmEngineClient.from_config(region.cfa).incidents, "all", since):
-                current = (incident["state"], incident["severity"])
-                if printed.get(prefix + incident["id"]) != current:
-                    printed[prefix + incident["id"]] = current
-                    say(f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['title']}")
+                current = (incident.state, incident.severity)
+                if printed.get(prefix + incident.id) != current:
+                    printed[prefix + incident.id] = current
+                    say(f"{prefix}incident {incident.state} ({incident.severity}): {incident.title}")

@@ -65,7 +65,7 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         tables = table_names(client, pattern) if key in ("table", "service") else set()
         names_with_counts = {service for table in tables if (service := service_of(table))}
         names_with_counts |= tables if key == "table" else set()
-        in_incidents = {incident["scope"][key] for incident in client.incidents() if key in incident["scope"]}
+        in_incidents = {incident.scope[key] for incident in client.incidents() if key in incident.scope}
         if not _matches_any(pattern, names_with_counts | in_incidents):
             is_address = key == "router" and any(sign in pattern for sign in ".:")
             is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
@@ -109,14 +109,14 @@ def _names_in_ledger(client: LedgerClient, key: str, start: float, end: float) -
 def _known_names(client: AlarmEngineClient, settings: Config) -> dict[str, set[str]]:
     """Return the known names for each scope key, from the alarm engine's status and from the configuration."""
     status, canary = client.status(), settings.canary
-    scopes = [{"region": status["region"]}, *(row["scope"] for row in status["availability"])]
-    scopes += [{key: cell[key] for key in ("zone", "endpoint", "operation")} for cell in status["matrix"]]
-    scopes += [{"zone": target["zone"], target["role"]: target["target"]} for target in status.get("targets", ())]
-    scopes += [{"endpoint": check.name, "service": check.service} for check in canary.checks]
+    scopes = [{"region": status.region}, *(row.scope for row in status.availability)]
+    scopes += [{"zone": cell.zone, "endpoint": cell.endpoint, "operation": cell.operation} for cell in status.matrix]
+    scopes += [{"zone": target.zone, target.role: target.target} for target in status.targets]
+    scopes += [{"endpoint": check.name, "service": check.service or ""} for check in canary.checks]
     scopes += [{"service": name} for name in (*settings.services, *settings.cfa.inventory.services)]
     scopes += [{"endpoint": endpoint.name} for endpoint in canary.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
-    known |= {key: set() for key in ALWAYS_LISTED} if status["matrix"] else {"zone": set(canary.zones)}
+    known |= {key: set() for key in ALWAYS_LISTED} if status.matrix else {"zone": set(canary.zones)}
     for scope in scopes:
         for key, name in with_table_alias(scope).items():
             if name:

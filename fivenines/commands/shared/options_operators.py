@@ -95,10 +95,11 @@ def print_mutes(
     kind: Literal["silences", "maintenance"], config: Path | None, url: str | None, *, everything: bool, as_json: bool
 ) -> None:
     """List the silences or the maintenance windows; with ``everything``, also those that have ended."""
-    mutes = operator_client(config, url).mutes(kind, everything=everything)
+    client = operator_client(config, url)
     if as_json:
-        print_json(mutes)
+        print_json(client.mutes_json(kind, everything=everything))
     else:
+        mutes = client.mutes(kind, everything=everything)
         zone = load_effective_config(config).cfa.time_zone
         typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
 

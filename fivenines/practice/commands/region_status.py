@@ -35,7 +35,7 @@ def render_regions(configs: Mapping[str, Config], width: int) -> tuple[Renderabl
 
 def _render_region(config: Config, width: int) -> tuple[RenderableType, bool]:
     overview = AlarmEngineClient.from_config(config.cfa).services()
-    return render_overview(overview, width, alone=False), bool(overview["incidents_open"])
+    return render_overview(overview, width, alone=False), bool(overview.incidents_open)
 
 
 def _render_witness_region(config: Config) -> tuple[RenderableType, bool]:

@@ -32,15 +32,15 @@ class FaultInjector(Protocol):
 class AlarmEngineApi(Protocol):
     """The alarm engine's read API, implemented by :class:`fivenines.clients.alarm_engine.AlarmEngineClient`."""
 
-    def status(self) -> dict[str, Any]:
+    def status_json(self) -> dict[str, Any]:
         """Return the response to ``GET /v1/status``."""
         ...
 
-    def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
+    def incidents_json(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents from ``GET /v1/incidents``, newest first."""
         ...
 
-    def pages(self, since: float) -> list[dict[str, Any]]:
+    def pages_json(self, since: float) -> list[dict[str, Any]]:
         """Return the pages from ``GET /v1/pages``."""
         ...
 

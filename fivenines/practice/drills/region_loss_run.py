@@ -170,6 +170,6 @@ async def _count_good_probes(environment: DrillEnvironment) -> list[int]:
 
 async def _fetch_status(environment: DrillEnvironment) -> dict[str, Any]:
     try:
-        return await asyncio.to_thread(environment.alarm_engine.status)
+        return await asyncio.to_thread(environment.alarm_engine.status_json)
     except EngineUnreachable as error:
         raise DrillFailed(f"{environment.region}: {error}") from error

@@ -70,8 +70,8 @@ class AlarmWatcher:
 
     def _fetch(self) -> tuple[dict[str, Any], list[dict[str, Any]], list[dict[str, Any]], list[dict[str, Any]]]:
         alarm_engine = self._alarm_engine
-        incidents = [i for i in alarm_engine.incidents("all", self._since) if i["opened_at"] >= self._since]
-        return alarm_engine.status(), incidents, alarm_engine.pages(self._since), alarm_engine.mitigations()
+        incidents = [i for i in alarm_engine.incidents_json("all", self._since) if i["opened_at"] >= self._since]
+        return alarm_engine.status_json(), incidents, alarm_engine.pages_json(self._since), alarm_engine.mitigations()
 
 
 def holds_up_drills(incident: dict[str, Any]) -> bool:
@@ -119,7 +119,7 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
 def _find_problem(alarm_engine: AlarmEngineApi) -> tuple[str | None, int]:
     """Return the first problem that the alarm engine reports, if any, and the total number of failed probes."""
     try:
-        status, opened = alarm_engine.status(), alarm_engine.incidents("open")
+        status, opened = alarm_engine.status_json(), alarm_engine.incidents_json("open")
     except EngineUnreachable as error:
         return str(error), -1
     bad = count_failed_probes(status)

@@ -73,16 +73,16 @@ class SimulatedAlarmEngine:
 
     # --- queries ----------------------------------------------------------------------------------------------------
 
-    def status(self) -> dict[str, Any]:
+    def status_json(self) -> dict[str, Any]:
         """Return ``GET /v1/status``, with only the region's availability, which is all that a drill reads."""
         status: dict[str, Any] = msgspec.to_builtins(self._engine.api.compute_status(limit=1))
         return status
 
-    def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
+    def incidents_json(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents of ``GET /v1/incidents``."""
         return self._engine.api.current_incidents(self._store.incidents(since or 0.0), state, since or 0.0)
 
-    def pages(self, since: float) -> list[dict[str, Any]]:
+    def pages_json(self, since: float) -> list[dict[str, Any]]:
         """Return the pages of ``GET /v1/pages`` that have been delivered."""
         return [page for page in self._store.pages(since) if page["delivered_at"] is not None]
 

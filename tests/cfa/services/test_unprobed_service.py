@@ -6,7 +6,8 @@ from rich.console import Console
 
 from dashboards.console.overview import condition
 from fivenines.commands.display.overview import render_service_detail
-from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Service, ServiceDetail
 from tests.cfa.services.board_support import count, rows
 from tests.cfa.services.check_runs import run, service
 
@@ -22,7 +23,7 @@ def test_a_failing_service_without_results_says_that_nobody_probes_it(others_rep
     assert (row["state"], row["is_unprobed"], len(row["incidents"])) == ("failing", True, 1)
     assert "nobody probes it now" in condition(msgspec.convert(row, Service), evaluator.at, "UTC")
     terminal = Console(width=80, record=True)
-    terminal.print(render_service_detail(row | {"at": evaluator.at, "job_only": True}))
+    terminal.print(render_service_detail(read(row | {"at": evaluator.at, "job_only": True}, ServiceDetail)))
     assert "Nobody probes shop now" in terminal.export_text()
 
     count(evaluator, 80, "shop", 0, 1)

@@ -8,6 +8,7 @@ from rich.console import Console
 from fivenines.commands.display.overview import render_overview
 from fivenines.commands.display.views import render_matrix
 from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.api_status import Cell
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
@@ -70,7 +71,7 @@ def test_thirty_locations_fit_the_terminal() -> None:
     overview["monitoring"] |= {"feed_error": None, "delivery": {}, "feeds": [], "tasks": [], "services_not_followed": 0}
     figures = msgspec.convert(sample_locations.by_location(answers, None), ByLocation)
     terminal = Console(file=io.StringIO(), width=80)
-    terminal.print(render_overview(overview, fleet=answers["fleet"], figures=figures))
+    terminal.print(render_overview(read(overview, Services), fleet=answers["fleet"], figures=figures))
     text = terminal.file.getvalue()
     assert len(text.splitlines()) <= 23
     assert all(part in text for part in ("Location singapore is silent", "99.7632 %", "no data", "27 more locations"))

@@ -10,7 +10,8 @@ from rich.console import Console, RenderableType
 
 from dashboards.console import overview
 from fivenines.commands.display.overview import render_service_detail
-from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import Service, ServiceDetail
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import row
 from tests.dashboards.samples import NOW, state
@@ -32,7 +33,9 @@ def printed(view: RenderableType) -> str:
 
 
 def test_the_terminal_shows_the_countdown_the_rule_and_the_blips() -> None:
-    text = printed(render_service_detail(PENDING | {"at": NOW, "matrix": [], "parts": [], "windows": {}}))
+    text = printed(
+        render_service_detail(read(PENDING | {"at": NOW, "matrix": [], "parts": [], "windows": {}}, ServiceDetail))
+    )
     assert [fact for fact in (*FACTS, *DETAILS) if fact not in text] == []
 
 

@@ -13,6 +13,7 @@ from fivenines.config.successors import as_saved, keep_names, rename_hints
 from fivenines.embedded import used_folder
 from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.wiring import resolve_monitoring
+from fivenines_core.wire.api_monitoring import Mute
 
 URL = "http://127.0.0.1:9/cart"
 
@@ -116,10 +117,10 @@ cfa:
         "f.yaml:8: cfa.objectives.tables.blog: there is no service 'blog'; the nearest name is 'market'",
         "f.yaml:9: cfa.report.services.0: there is no service 'marke'; did you mean 'market'?",
     ]
-    mutes = [{"id": name, "kind": "silence", "scope": {"service": name}} for name in ("shop", "mark*", "sho*")]
+    mutes = [Mute(id=name, kind="silence", scope={"service": name}) for name in ("shop", "mark*", "sho*")]
     (line,) = misfit_mutes(mutes, config.cfa.inventory)
     assert line.startswith("the silence sho* has no effect")
-    (line,) = misfit_mutes([{"id": "s", "kind": "silence", "scope": {"service": "shop,blog"}}], config.cfa.inventory)
+    (line,) = misfit_mutes([Mute(id="s", kind="silence", scope={"service": "shop,blog"})], config.cfa.inventory)
     assert line.startswith("the silence s applies only in part: there is no service 'blog'")
 
 

@@ -28,6 +28,8 @@ from dashboards.console.engine_client import AlarmEngineClient, Unavailable
 from fivenines.commands.display.overview import render_overview, render_service_detail
 from fivenines.config import parse
 from fivenines_core.io.listener import listening
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import ServiceDetail, Services
 from tests.cfa.detectors.jobs.story import DAY, FIRST, HOUR, SECOND, TOKEN
 from tests.cfa.shell_world import FakeCollector, eventually, serving
 from tests.cfa.standby.leases import leasing
@@ -202,7 +204,7 @@ async def test_a_job_is_shown_with_its_pings_instead_of_an_availability(site):
     assert "Next ping due" in page
     assert "udget" not in home + page
     terminal = Console(width=80, record=True)
-    terminal.print(render_overview(overview), render_service_detail(detail))
+    terminal.print(render_overview(read(overview, Services)), render_service_detail(read(detail, ServiceDetail)))
     text = terminal.export_text()
     assert "All healthy" in text
     assert "last ping 0 s ago, next due in" in text

@@ -7,6 +7,9 @@ import pytest
 from rich.console import Console
 
 from fivenines.commands.display.views import format_percent, render_status
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_status import Status
 
 
 @pytest.mark.parametrize(
@@ -40,7 +43,7 @@ def status(**changes: Any) -> dict[str, Any]:
 def text_of(body: dict[str, Any], incidents: list[dict[str, Any]], width: int = 200) -> str:
     """What a terminal would show."""
     console = Console(file=io.StringIO(), width=width)
-    console.print(render_status(body, incidents))
+    console.print(render_status(read(body, Status), read(incidents, list[Incident])))
     output = console.file
     assert isinstance(output, io.StringIO)
     return output.getvalue()
