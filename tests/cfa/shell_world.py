@@ -84,6 +84,8 @@ class ScriptedEvaluator(Evaluator):
         self.steps += 1
         word, _, name = entry.host.partition(" ")
         at = entry.received_at
+        if entry.vantage is Vantage.CANARY:
+            self.canary_at = at
         if word in ("trigger", "ticket"):
             severity = "page" if word == "trigger" else "ticket"
             self.known[name] = incident(name, at, severity=severity, paged_at=at if word == "trigger" else None)
