@@ -125,7 +125,7 @@ def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incide
     """Add the time at which a job succeeded again, which only its service's row has."""
     times = (each.recovered_at for row in services.values() for each in row.incidents if each.id == incident.id)
     is_whole = incident.state == "open" and not incident.affected
-    return replace(incident, recovered_at=next(times, None)) if is_whole else incident
+    return replace(incident, recovered_at=next(times, None) or None) if is_whole else incident
 
 
 def services_of(incident: Incident) -> list[str]:

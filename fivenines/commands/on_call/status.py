@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 import typer
@@ -55,13 +55,7 @@ def status(
     console = Console()
     try:
         if as_json:
-            body = (
-                client.service_json(service)
-                if service
-                else client.services_json(team)
-                if team
-                else client.status_json()
-            )
+            body = _json_body(client, service, team)
             print_json(body if team else body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
         view, is_open = build_screen(console.width)
@@ -109,6 +103,14 @@ def render_screen(
     engine_status, incidents = client.status_and_incidents()
     screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client)))
     return screen, any(incident.state == "open" for incident in incidents)
+
+
+def _json_body(client: AlarmEngineClient, service: str | None, team: str) -> dict[str, Any]:
+    if service:
+        return client.service_json(service)
+    if team:
+        return client.services_json(team)
+    return client.status_json()
 
 
 def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:
