@@ -235,7 +235,8 @@ class _OwedMessages:
                 continue
             if not self._may_be_left_out(fallback, by):
                 since = self._news_since(spell)
-                is_told = self._naming(since, by) or truth.naming(fallback, self.service, since, by)
+                is_accepted = any(each.is_answered for each in self._naming(since, by))
+                is_told = is_accepted or truth.naming(fallback, self.service, since, by)
                 yield from self._demand(is_told, "fallback", by, f"page in place of {destination.name}", fallback)
 
     def _news_since(self, spell: Spell) -> float:
