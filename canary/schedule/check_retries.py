@@ -215,7 +215,7 @@ class CheckRetries:
         neighbors = self._address_book.neighbors_to_notify(name, address, at)
         for neighbor in neighbors:
             self._request(neighbor, Trigger.RELATED_CHECK, address, at)
-        for service in self._config.inventory.needed_by(self._checks[name].service or name):
+        for service in self._config.inventory.dependencies_of(self._checks[name].service or name):
             for needed in self._checks_of_service.get(service, ()):
                 self._request(needed, Trigger.RELATED_CHECK, None, at)
 

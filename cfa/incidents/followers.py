@@ -63,6 +63,6 @@ def needs_under(window: Mute, service: str, inventory: Inventory, region: str) -
         return []
     return sorted(
         needed
-        for needed in inventory.needed_by(service)
+        for needed in inventory.dependencies_of(service)
         if window.applies_to("page", ("read",), {"region": region, "service": needed})
     )

@@ -61,7 +61,7 @@ class Needs:
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
     ) -> AlertStatus:
         """Return an alert with the needed services added that have paged, and can explain it."""
-        needed = self._inventory.needed_by(incident.service_of(alert))
+        needed = self._inventory.dependencies_of(incident.service_of(alert))
         known = {cause.service for cause in alert.causes}
         began_at = (part.since if part else None) or NEVER
         found = set()
@@ -81,7 +81,7 @@ class Needs:
 
         A check pages within seconds, and the test for tables may need longer. Without the wait, both would page.
         """
-        needed = self._inventory.needed_by(alert.service)
+        needed = self._inventory.dependencies_of(alert.service)
         if not needed:
             return False
         if at >= incident.failing_since(part) + MAX_WAIT_SECONDS:

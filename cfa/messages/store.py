@@ -128,7 +128,7 @@ def _dependent_facts(situation: Situation) -> Iterator[Fact]:
     """Yield the services that this page may stand for. It is usually sent before their own failure is certain."""
     inventory = situation.inventory
     owners = {owner_of_table(table, inventory) for table in situation.incident.blast_radius.tables}
-    if names := [name for name in inventory.services if owners & inventory.needed_by(name)]:
+    if names := [name for name in inventory.services if owners & inventory.dependencies_of(name)]:
         yield Fact("Needed by", situation.names(names))
 
 

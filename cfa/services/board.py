@@ -219,7 +219,7 @@ class ServiceBoard:
             runbook=(settings and settings.runbook) or None,
             owner=(settings and settings.owner) or None,
             team=(settings and settings.team) or None,
-            needs=sorted(inventory.needed_by(name)),
+            needs=sorted(inventory.dependencies_of(name)),
             kind="store" if name == self._store_name else "service",
             state=state.name,
             since=state.since,

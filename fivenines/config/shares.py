@@ -100,7 +100,7 @@ class Shares:
                 objective=service.objective,
                 page_after_seconds=service.page_after_seconds,
                 slow_ms=service.slow_ms,
-                needs=tuple(sorted(self._inventory.needed_by(name) & services.keys())) if service.needs else (),
+                needs=tuple(sorted(self._inventory.dependencies_of(name) & services.keys())) if service.needs else (),
             )
             for name, service in services.items()
         }

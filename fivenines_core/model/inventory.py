@@ -118,7 +118,7 @@ class Inventory:
         """Return the time between repeats of an unacknowledged page about a service, or 0 for none."""
         return self.services[name].remind_seconds if name in self.services else self.remind_seconds
 
-    def needed_by(self, name: str) -> set[str]:
+    def dependencies_of(self, name: str) -> set[str]:
         """Return the services that ``name`` depends on, directly or through others."""
         needed, unvisited = set[str](), [name]
         while unvisited:

@@ -18,7 +18,7 @@ class CommonCause:
     def __init__(self, alerts: Sequence[Alert], inventory: Inventory) -> None:
         self._inventory = inventory
         self._services = {alert.service for alert in alerts}
-        self._needed = {name for service in self._services for name in inventory.needed_by(service)}
+        self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
         self._endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
         self._started_at = min(alert.started_at for alert in alerts)
 
@@ -48,4 +48,4 @@ class CommonCause:
 
     def _is_follower(self, alert: Alert) -> bool:
         """Return whether an alert's service needs one of the failing ones."""
-        return not self._services.isdisjoint(self._inventory.needed_by(alert.service))
+        return not self._services.isdisjoint(self._inventory.dependencies_of(alert.service))

@@ -191,7 +191,7 @@ class IncidentWriter:
 
     def _cause_first(self, alerts: Sequence[Alert]) -> tuple[list[Alert], Alert | None]:
         """Sort alerts by how many of the others need their service, and return the one that all others need, if any."""
-        dependents = Counter(name for alert in alerts for name in self._inventory.needed_by(alert.service))
+        dependents = Counter(name for alert in alerts for name in self._inventory.dependencies_of(alert.service))
         ordered = sorted(alerts, key=lambda alert: (-dependents[alert.service], alert.service))
         first = ordered[0]
         is_needed_by_all_others = len(alerts) > 1 and dependents[first.service] == len(alerts) - 1

@@ -55,7 +55,7 @@ class JobDetector:
         self._inventory, self._triage = inventory, triage
         services = sorted(
             (service for service in inventory.services.values() if service.job),
-            key=lambda service: len(inventory.needed_by(service.name)),  # a cause must page before its effects
+            key=lambda service: len(inventory.dependencies_of(service.name)),  # a cause must page before its effects
         )
         self._schedules = {service.name: service.job for service in services if service.job}
         self.jobs: dict[str, Job] = {}
@@ -188,7 +188,7 @@ class JobDetector:
 
     def _failing_needs(self, service: str) -> set[str]:
         """Return the services that ``service`` needs and that have an open page."""
-        needed = self._inventory.needed_by(service)
+        needed = self._inventory.dependencies_of(service)
         pages = [each for each in self._triage.incidents.values() if needed and each.incident.severity == "page"]
         return needed & {page.incident.service_of(a) for page in pages for a in page.alerts if a.phase == "firing"}
 

@@ -89,12 +89,12 @@ class _Join:
 
     def _causes(self, row: DowntimeRow) -> tuple[str, ...]:
         """Return the needed services that were down too, except those that one of the others explains."""
-        needed_by, down = self._book.inventory.needed_by, set()
-        for name in needed_by(row.service):
+        dependencies_of, down = self._book.inventory.dependencies_of, set()
+        for name in dependencies_of(row.service):
             own = self._timeline(name).uptime(row.began_at, row.ended_at, 1.0)
             if (own.downtime_seconds or 0) + own.planned_downtime_seconds > MIN_EXPLAINED * row.downtime_seconds:
                 down.add(name)
-        return tuple(sorted(name for name in down if not needed_by(name) & down))
+        return tuple(sorted(name for name in down if not dependencies_of(name) & down))
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
         """Divide a service's downtime in one incident among its outages: each gets all until the next begins."""

@@ -110,7 +110,7 @@ def test_a_joined_canary_gets_the_settings_that_it_would_read_from_the_file():
     for check in result.config.checks:
         assert retry_settings(check, result.config) == retry_settings(check, config.canary)
     assert result.config.inventory.services["plain"].slow_ms == 300
-    assert result.config.inventory.needed_by("plain") == {"db"}
+    assert result.config.inventory.dependencies_of("plain") == {"db"}
     assert [step.verify for step in result.config.checks[-1].resolved_steps()] == [False, True]
 
 
