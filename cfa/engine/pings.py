@@ -44,7 +44,7 @@ class PingQueue:
 
     @property
     def is_listening(self) -> bool:
-        """True if pings are accepted before the console gives up on them."""
+        """True if pings are applied in time. The web console receives them, and holds each for ``HOLD_SECONDS``."""
         return self._clock() - self._stepped_at <= HOLD_SECONDS
 
     async def submit(self, service: str, ping: Ping) -> bool:

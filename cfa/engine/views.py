@@ -78,7 +78,7 @@ def status_view(
         matrix=msgspec.convert(current_cells(cells, config), list[Cell]),
         availability=availability_view(evaluator, at, limit),
         seen_late=msgspec.convert(seen_late, list[Availability]),
-        recused=untrusted_hosts(evaluator),
+        recused=untrusted_hosts(evaluator),  # the API's name for them
         incidents_open=own_open + len(counter_incidents),
         false_pages_per_year=config.false_pages_per_year,
         mutes=active_mutes(evaluator, latest),
@@ -203,7 +203,7 @@ def _window(counts: Counts, allowed: float) -> Window:
 
 
 def filter_by_kind(rows: list[Availability], kind: str) -> list[Availability]:
-    """Return the availability rows with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
+    """Return the availability rows with one kind of scope, such as ``zone_endpoint``, or ``zone×endpoint``."""
     wanted = set(kind.replace("×", "_").split("_"))
     return [row for row in (*rows, *as_tables(rows)) if set(row.scope) == wanted]
 

@@ -1,6 +1,12 @@
 """Define the status of an alert, which is all that delivery needs to know to decide what is owed (pure).
 
 An *alert* is one service's part in an incident about checks. Any other incident is a single alert.
+
+A service that fails again soon after its all-clear is flapping. That does not start a new outage. Each such further
+failure is called a *return*, and calls for a page only if it lasts.
+
+An alert only counts the pages that it calls for. Delivery may still send an update instead, to a destination that
+has been paged for the same cause.
 """
 
 from collections.abc import Iterable
@@ -16,7 +22,7 @@ WHOLE_INCIDENT = ""
 """The ``service`` of an alert that is its whole incident."""
 
 FIRST_FAILURE = 0
-"""The failure with which an outage began. Its returns under the flapping rule are numbered from 1."""
+"""The number of the failure with which an outage began. The first return has the number 1, the next 2, and so on."""
 
 OUTLASTED = "outlasted_cause"
 """The reason of a page for a service that still fails after the one that it needs has recovered."""
@@ -42,7 +48,10 @@ class AlertStatus:
     service: ServiceName = WHOLE_INCIDENT
     phase: Phase = "firing"
     outage: tuple[int, int] = (0, 0)
-    """How often the incident was reopened, and how often the service failed in it before. Together they identify it."""
+    """Tells the service's outages within one incident apart. When it changes, a new outage has begun.
+
+    The two numbers say how often the incident was reopened, and how often the service has failed in it before.
+    """
     pages: int = 0
     """How often it has called for a page."""
     changes: int = 0
@@ -50,9 +59,9 @@ class AlertStatus:
     reason: str = ""
     """The reason for its latest page or change."""
     paged_for: int | None = None
-    """The failure for which this outage last paged: ``FIRST_FAILURE`` or a return's number. None if it has not paged."""
+    """The number of the failure that has called for the latest page, so that each calls only once. None before any."""
     returns: int = 0
-    """How often it has come back under the flapping rule."""
+    """The number of returns so far."""
     changed_at: Timestamp = NEVER
     """When it last paged, or entered its phase."""
     acknowledged_at: Timestamp | None = None
@@ -64,7 +73,7 @@ class AlertStatus:
     restored_at: Timestamp | None = None
     """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
-    """The needed services whose pages stand for its own."""
+    """The services that this one needs, and whose pages explain its failure."""
 
     @property
     def has_paged(self) -> bool:

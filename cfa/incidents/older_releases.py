@@ -29,7 +29,7 @@ def infer_source(incident: IncidentRecord) -> Source:
 
 
 def status_of_whole_incident(stored_triage: dict[str, Any]) -> dict[str, Any]:
-    """Return the fields of an incident that triage kept for it as a whole up to snapshot 12, and not for each alert."""
+    """Return the fields that snapshots up to format 12 kept for an incident as a whole, and not for each alert."""
     has_called_for_page = bool(stored_triage["incident"].get("paged_at"))
     return {
         "paged_at": stored_triage.get("told_at") if has_called_for_page else None,

@@ -75,7 +75,7 @@ class Mute:
     exclude: bool = False
     """True if the downtime in the window does not count."""
     exclusion: int | None = None
-    """The number of the collector's record that sets the window's probes aside too."""
+    """The id of the exclusion in the collector's database, which takes the window's probes out of the counts too."""
     expired_at: Timestamp | None = None
     expired_by: str | None = None
     repeat: Repeat | None = None
@@ -83,7 +83,11 @@ class Mute:
     time_zone: str | None = None
     public_message: str = ""
     needs: dict[str, list[str]] = field(default_factory=dict)
-    """What other services needed of an excluded window's when it was added. A later change alters no past figure."""
+    """For an excluded window: each service that depends on the maintained ones, with those that it needs.
+
+    ``{"shop": ["db"]}`` says that shop's downtime is excluded too while db is down. This is copied from the
+    configuration when the window is added, so that a later change of ``needs`` alters no past figure.
+    """
 
     @property
     def over_at(self) -> float:
@@ -102,7 +106,7 @@ class Mute:
         return replace(self, starts_at=start, ends_at=start + seconds)
 
     def is_planned(self, at: float) -> bool:
-        """Return whether the mute starts in the future or repeats; a clock correction must not shift its times."""
+        """Return whether the mute starts in the future or repeats, so that its times were chosen by the calendar."""
         return self.starts_at > at or self.over_at == inf
 
     def is_active(self, at: float) -> bool:
@@ -188,6 +192,7 @@ def expand_scope(
     enclosing = {"region": region}
     if service:
         enclosing["service"] = service
+    # A mute may name a service as table=NAME too, so the service is added under both keys.
     full_scope = with_table_alias({**enclosing, **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:

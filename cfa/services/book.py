@@ -1,7 +1,11 @@
 """Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
 
-The *record* holds outages to the second, and counts wherever the engine was running. The collector's *ledger* has only
-counts for each five minutes. It stands in where there is no record, and for services that have no checks.
+There are two sources. The alarm engine's *record* holds outages to the second, and is used for all times at which the
+engine was running. The collector's database, the *ledger*, has only the counts of good and bad results for each
+five-minute interval. It is used for the other times, and for services that have request counters but no checks.
+
+For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
+failed in each of its twelve intervals. The rest of the day comes from the record.
 """
 
 from collections.abc import Iterable, Sequence
@@ -86,11 +90,13 @@ class UptimeBook:
             pattern = scope.pop("service", "*")
             self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
         self._running = clip(record.watched.running, record.since, ceil(at))
-        # An upgrade stops the old engine within one of the ledger's intervals. Its rest has no results to estimate from.
+        """The times at which the engine was running."""
+        # An upgrade stops the old engine in the middle of an interval. All results of that interval are from before the
+        # stop, so they say nothing about its remaining minutes.
         upgraded_at = record.watched.estimated_until
-        rest_of_interval = (upgraded_at, interval_of(upgraded_at) + INTERVAL_SECONDS)
-        self._known = union([*self._running, rest_of_interval])
-        """The times that need no estimate."""
+        remaining_minutes = (upgraded_at, interval_of(upgraded_at) + INTERVAL_SECONDS)
+        self._never_estimated = union([*self._running, remaining_minutes])
+        """The times for which the ledger's counts of checks are not used."""
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
@@ -135,21 +141,23 @@ class UptimeBook:
         return intersect(union(span for name in names for span in watched.get(name, ())), self._running)
 
     def _shares_of(self, service: str, recorded: list[Span]) -> IntervalShares:
-        """Return what the ledger says about the times that the record does not cover."""
+        """Return the share of failures in each of the ledger's intervals, for the times that the record lacks."""
         sources = self.shares.services.get(service, {})
         counter_sources = [source for source in sources if source not in (CHECKS, TABLE_PROBES)]
         if counter_sources and not self._has_checks(service):
             counts = sources[min(counter_sources)]  # the sources are numbered from the best to the worst
-            covered = recorded  # the service may have had checks earlier
+            left_out = recorded  # the service may have had checks earlier
             is_estimate = False
         elif CHECKS in sources:
             counts = sources[CHECKS]
-            covered = self._known
+            left_out = self._never_estimated
             is_estimate = True
         else:
             return _NO_SHARES
-        counted = clip(counts.watched, self.record.since, self.at)
-        return IntervalShares(subtract(counted, covered) if covered else counted, counts.failures, is_estimate)
+        times_with_counts = clip(counts.watched, self.record.since, self.at)
+        if left_out:
+            times_with_counts = subtract(times_with_counts, left_out)
+        return IntervalShares(times_with_counts, counts.failures, is_estimate)
 
     def _planned_work_of(self, names: list[str]) -> list[PlannedWork]:
         """Return a service's own planned work, and the times in which work took down a service that it needs."""
@@ -175,9 +183,10 @@ class UptimeBook:
     # --- For reading the ledger ---
 
     def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
-        """Return the share that failed in the unrecorded part of a ledger's interval.
+        """Return the share that failed in the part of an interval in which the engine was not running.
 
-        ``counted`` is the whole interval, with the share of its probes that failed. Recorded outages explain some.
+        ``counted`` is the whole interval, with the share of its probes that failed. For example, its counts amount to
+        90 s of downtime, recorded outages explain 30 s, and the engine was off for 120 s. The result is then 60 / 120.
         """
         explained = []
         for outage in self._outages(service):
@@ -188,7 +197,7 @@ class UptimeBook:
                     overlap_seconds = min(counted.end, stretch.end) - max(counted.start, stretch.start)
                     explained.append(overlap_seconds * stretch.share)
         unexplained_seconds = counted.seconds - sum(explained)
-        unrecorded_seconds = length(subtract([(counted.start, min(counted.end, self.at))], self._known))
+        unrecorded_seconds = length(subtract([(counted.start, min(counted.end, self.at))], self._never_estimated))
         # Counts may differ from a recorded outage by a probe at each end. That is no further downtime.
         tolerance_seconds = 2 * probe_seconds * len(explained)
         if not unrecorded_seconds or unexplained_seconds <= tolerance_seconds:
@@ -199,14 +208,19 @@ class UptimeBook:
         """Return the ledger's intervals in this time whose results the engine has not recorded."""
         watched = self.record.watched
         running = clip(watched.running, start, end)
-        # A record that was read from the engine's file ends at its last snapshot. The engine has gone on since.
+        # A record that was read from the engine's file ends at its last snapshot. The engine has gone on since, for up
+        # to the longest time between two snapshots, which is REST_SECONDS.
         if watched.running:
             _, saved_at = watched.running[-1]
             running.append((saved_at, saved_at + REST_SECONDS))
-        running = clip(union(running), watched.estimated_until, inf)
-        intervals = union(
-            (interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS) for since, until in running
-        )
-        # The interval of an upgrade has results from before the record began.
-        first_whole_interval = interval_of(watched.estimated_until) + INTERVAL_SECONDS
-        return subtract([(start, end)], clip(intervals, first_whole_interval, inf))
+        record_began_at = watched.estimated_until
+        running = clip(union(running), record_began_at, inf)
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in running)
+        # The interval in which the record began also has earlier results, so it counts as unrecorded.
+        first_whole_interval = interval_of(record_began_at) + INTERVAL_SECONDS
+        return subtract([(start, end)], clip(recorded_intervals, first_whole_interval, inf))
+
+
+def _whole_intervals(since: float, until: float) -> Span:
+    """Widen a span to the borders of the ledger's intervals."""
+    return interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS

@@ -16,6 +16,7 @@ from cfa.statistics.cube import NO_NODE, AttemptPath, Cube
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
 from fivenines_core.model.subject import are_only_checks, is_check, service_of
+from fivenines_core.wire.observation import OperationClass
 
 
 class ServiceCatalogue:
@@ -35,7 +36,7 @@ class ServiceCatalogue:
         self.checked: set[int] = set()
         """The services for which results of checks have arrived."""
         self.budget_spent: dict[int, float] = {}
-        """The fraction of each budget in time that was spent, for sorting; the oldest figure comes first."""
+        """A cache that :mod:`cfa.services.board` fills and sorts by: the spent fraction of each downtime budget."""
         self._of_endpoint: dict[str, int] = {}
         self._nodes: dict[int, set[int]] = {}
         self._first_probed_at: dict[int, float] = {}
@@ -102,7 +103,13 @@ class ServiceCatalogue:
         return sorted({self._service_of_table(table, incident.blast_radius.operations) for table in tables})
 
     def _service_of_table(self, table: str, operations: Sequence[str]) -> str:
-        # For a check, the "table" is the service. Older incidents may mix checks and database tables.
+        """Return the service of a name in an incident's list of tables.
+
+        ``shop/cart`` is always a part of the service shop. A plain ``shop`` is that service if it comes from a check,
+        and otherwise a database table, which belongs to the catch-all service.
+        """
+        # Older incidents may mix checks and database tables. A name is then a check's if such a service is known.
         includes_checks = any(is_check(operation) for operation in operations)
         is_checked = are_only_checks(operations) or (includes_checks and table in self.numbers)
-        return service_of(table, "check" if is_checked else "") or self.store
+        service = service_of(table, OperationClass.CHECK) if is_checked else service_of(table)
+        return service or self.store

@@ -12,7 +12,11 @@ from cfa.services.catalogue import ServiceCatalogue
 
 
 class OpenIncident(NamedTuple):
-    """An open incident of one service. ``fails`` is false for a note, before its ``page_after``, and after recovery."""
+    """An open incident of one service.
+
+    ``fails`` is false if the service has not yet been down for long enough to page, if it works again, or if the
+    incident is only a *note*: one that does not keep the service from working, such as an expiring certificate.
+    """
 
     incident: Incident
     fails: bool
@@ -20,7 +24,10 @@ class OpenIncident(NamedTuple):
 
 
 def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[str, Job]) -> list[OpenIncident]:
-    """Return the open incidents that the service has not left, beginning with those in which it fails."""
+    """Return the service's open incidents, beginning with those in which it fails.
+
+    An incident about checks has a *part* for each service. One that stays open only for other services is left out.
+    """
     found = []
     for incident in incidents:
         if incident.state != "open":
@@ -43,7 +50,7 @@ def is_note(incident: Incident) -> bool:
         return False
     for part in incident.affected:
         is_of_one_location = "observer_zone" in part.scope
-        # A chronic ticket has no downtime if too few locations see its failures.
+        # A ticket for occasional failures has no downtime if too few locations see them.
         is_below_quorum = incident.severity == "ticket" and part.downtime_seconds == 0
         if not is_of_one_location and not is_below_quorum:
             return False
@@ -68,8 +75,10 @@ def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:
 
 
 def _job_recovered_at(job: Job) -> float | None:
+    """Return the first of a job's unbroken successful runs, or None if it fails now."""
     if job.failure:
         return None
+    # The series of successes is broken, as when fivenines was off and excused a run. So only the last counts.
     if not job.state.is_confirmed:
         return job.state.last_success_at
     healthy_since, _ = job.state.healthy[-1]

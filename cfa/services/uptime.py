@@ -78,9 +78,13 @@ class _Downtime(NamedTuple):
 
 
 class Timeline:
-    """One service's past. Outside the ``recorded`` times, the ledger's ``shares`` say what was watched and what failed.
+    """One service's past.
 
-    ``planned`` is its own work, whose scope is empty unless it is limited to a zone, an address or a check.
+    In the ``recorded`` times, the alarm engine has seen the ``outages`` to the second. For other times, ``shares`` has
+    the share of failed results in each five minutes, from the collector's database (the ledger).
+
+    ``planned`` is the service's excluded maintenance, whose scope is empty unless it is limited to a zone, an address
+    or a check.
     """
 
     def __init__(
@@ -92,7 +96,7 @@ class Timeline:
         planned: Sequence[PlannedWork],
     ) -> None:
         self.service = service
-        # Most services have only one of the two, which then needs no sorting.
+        # Most services have either recorded times or shares, so there is nothing to merge.
         self.watched = recorded or shares.watched
         if recorded and shares.watched:
             self.watched = union([*recorded, *shares.watched])

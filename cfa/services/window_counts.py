@@ -47,7 +47,7 @@ def subject_counts(counter_set: "CounterSet") -> Counts:
     by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
     # Each subject has two rows in turn: one for its reads, and one for its writes.
     by_subject = by_row[:, _READS::2] + by_row[:, _WRITES::2]
-    # The rings hold only what each window adds to the next shorter one.
+    # Each window holds only what it adds to the next shorter one: the hour's counts lack those of the last 5 minutes.
     return np.cumsum(by_subject, axis=0)
 
 
@@ -65,7 +65,7 @@ def _sum_by_service(counts: Counts, owners: Counts, size: int) -> Counts:
 
 
 def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
-    """Return good and bad probes by ``[window, service]``, from ``sums`` by ``[window, scope, side]``."""
+    """Return good and bad probes by ``[window, service]``, from ``sums[window, scope, read or write, outcome]``."""
     scopes, owners = keys_and_values(catalogue.of_node)
     by_scope = sums[:, scopes, _READS, GOOD_AND_BAD] + sums[:, scopes, _WRITES, GOOD_AND_BAD]
     return _sum_by_service(by_scope, owners, len(catalogue.numbers))

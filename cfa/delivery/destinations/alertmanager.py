@@ -27,10 +27,14 @@ class AlertmanagerDestination:
         self._poster = JsonPoster(url, access, ALERTS)
 
     async def send(self, notification: Notification, now: float) -> None:
-        """End or extend the alert for each of its events. Raises ``DeliveryFailed``."""
+        """Open, extend or end the notification's alert. Raises ``DeliveryFailed``.
+
+        A notification lists the ``events`` that it causes in a pager, such as "resolve, then trigger" for a second
+        page. Each becomes one request, which sets the alert's end: in the past to resolve it, or else in the future.
+        """
         ended_at = min(now, notification.incident.closed_at or now)
-        # Alertmanager knows an alert by its labels, and not by a key. A ticket's alert has other labels, and expires
-        # once it is no longer sent. So events that differ only in their key need one request.
+        # An all-clear may have two "resolve" events, one for the incident's page and one for its earlier ticket. Both
+        # would be the same request here, so it is sent once. The ticket's alert expires, as it is no longer resent.
         ends = [ended_at if event.action == "resolve" else now + ENDS_AHEAD_SECONDS for event in notification.events]
         for ends_at in dict.fromkeys(ends):
             await self._poster.post([build_alert(notification, self._context, ends_at)])

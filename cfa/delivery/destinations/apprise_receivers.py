@@ -1,4 +1,9 @@
-"""Divide Apprise plugins into receivers, such as one topic or chat, and name them for the outbox (pure)."""
+"""Divide Apprise plugins into receivers, such as one topic or chat, and give each a name (pure).
+
+The library Apprise turns each URL of a destination's URL file into a *plugin*, which sends to all of that URL's
+targets. When only some targets fail, a retry must not message the others again. So each target becomes a *receiver* of
+its own, and the stored notification lists the names of the receivers that it has yet to reach.
+"""
 
 import copy
 import hashlib
@@ -31,16 +36,21 @@ def for_each_target(plugin: Any) -> list[Any]:
 
 @lru_cache(maxsize=1024)
 def receiver_name(url: str) -> str:
-    """Return a URL's scheme and a digest of the rest. The digest is slow to compute, because a topic is a password."""
+    """Return a name that is safe to store and to show: the URL's scheme, and a digest of the URL.
+
+    Whoever knows a topic's name can read it. The digest is deliberately slow, so that nobody can guess that name.
+    """
     parts = sorted(re.split(r"[/?&,]|%2C", url))  # plugins write sets in any order
     digest = hashlib.pbkdf2_hmac("sha256", " ".join(parts).encode(), salt=b"fivenines", iterations=50_000, dklen=6)
     return f"{_scheme(url)}:{digest.hex()}"
 
 
 def is_owed(receiver: str, only: Sequence[str], receivers: Sequence[str]) -> bool:
-    """Return whether one of the file's ``receivers`` still needs a notification that is for ``only``.
+    """Return whether ``receiver`` still needs a notification.
 
-    A name that is no longer in the file may be a URL that was corrected, so all receivers of its scheme stand in.
+    ``only`` names the receivers that the notification has yet to reach, and is empty before the first attempt.
+    ``receivers`` names all that the URL file has now. If a name in ``only`` is no longer among them, somebody may have
+    corrected a wrong URL. Its new name is unknown, so every receiver with the same scheme gets the notification.
     """
     gone = {_scheme(name) for name in only if name not in receivers}
     return not only or receiver in only or _scheme(receiver) in gone

@@ -65,7 +65,8 @@ def build_events(
 def _build_event(notification: Notification, event: PagerEvent, message: Message, dedup_prefix: str) -> dict[str, Any]:
     incident = notification.incident
     action: str = event.action
-    # PagerDuty has no update. A trigger for an open alert adds to it, and wakes nobody.
+    # PagerDuty has no update. A trigger for an open alert adds to it, and wakes nobody. Once somebody has
+    # acknowledged the incident here, the update passes that on, so that PagerDuty stops escalating.
     if action == "update":
         action = "trigger" if incident.acknowledged_at is None else "acknowledge"
     # A long key is cut before its suffix, so that a ticket's stays different from the page's.

@@ -17,6 +17,7 @@ def refusal(status: int, response: str, wait_seconds: float, *, service: str = "
     reason = f"HTTP {status} {response}".strip()
     if service:
         reason = f"{service}: {reason}"
+    # Redirects are not followed, so they count as a rejection too.
     is_permanent = 300 <= status < 500 and status not in RETRYABLE_STATUSES
     return DeliveryFailed(reason, wait_seconds=wait_seconds, permanent=is_permanent)
 

@@ -1,4 +1,8 @@
-"""Decide whether the outages of several services have a common cause, so that they can share one page (pure)."""
+"""Decide whether the outages of several services have a common cause, so that they can share an incident (pure).
+
+This is only the first step. :mod:`cfa.delivery.facts` then decides for each destination whether a service that has
+joined an incident gets an update there, or a page of its own.
+"""
 
 from collections.abc import Sequence
 
@@ -9,7 +13,11 @@ from fivenines_core.model.inventory import Inventory
 SAME_TIME_SECONDS = 10.0
 """Outages that begin this close together are taken to have one cause."""
 FIRST_PROBE_SECONDS = 120.0
-"""An outage may have begun before a page if it was not seen healthy since, and its first probe failed this soon."""
+"""How soon after a page another service's first probe must fail, for that page to stand for it.
+
+For example, shop pages at 12:00:00. blog is probed once a minute: it worked at 11:59:40, and fails at 12:00:40. Its
+outage may have begun before the page, so it may join.
+"""
 
 
 class CommonCause:
@@ -32,14 +40,16 @@ class CommonCause:
     def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float) -> bool:
         """Return whether an alert may join the incident of the failing ones, which has ``paged`` already.
 
-        Somebody may have acknowledged that page in a pager, so it cannot stand for an outage that began later. Only
-        the incident's first message surely woke somebody there.
+        Somebody may have acknowledged that page in a pager, where updates then wake nobody. So an outage that began
+        after the page needs a new incident.
         """
-        # A follower may join at any time. It pages by itself where its cause did not, or if it outlasts that.
+        # A follower, which needs one of the failing services, may join at any time. Delivery still pages for it at a
+        # destination that was not paged for the needed service, and if it goes on failing after that has recovered.
         if self._is_follower(alert):
             return True
         if not self.is_related(alert):
             return False
+        # Later messages of the incident may have been mere updates, so only the time of the first one counts.
         paged_at = paged.incident.opened_at
         if last_healthy_at > paged_at:
             return False

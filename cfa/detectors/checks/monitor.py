@@ -1,9 +1,17 @@
 """Pass one service's results to its votes, and the votes to the rule of each kind of alert (pure).
 
-The rules are in :mod:`~cfa.detectors.checks.outage`, :mod:`~cfa.detectors.checks.location` and
-:mod:`~cfa.detectors.checks.chronic`. A monitor sees no other service, so nothing that happens elsewhere can prevent or
-delay its alerts. Besides its rule, an alert ends through an operator, the removal of its check, the retraction of its
-failures, or good results at the check's other addresses once its own has left DNS.
+A *target* is one address of one check, and each location's recent results there are its *vote*. A target with a recent
+failure is a *suspect*. A probe is *planned* if it follows the schedule, and is not a retry. There are three kinds of
+alert, each with its own rule:
+
+* :mod:`~cfa.detectors.checks.outage`: enough locations see the service fail.
+* :mod:`~cfa.detectors.checks.location`: one location cannot reach it, while the others can.
+* :mod:`~cfa.detectors.checks.chronic`: single probes fail now and then, more often than the objective allows. Such a
+  failure is held as ``isolated`` for a moment, and counts only if no outage follows it.
+
+A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Besides its rule, an
+alert ends through an operator, the removal of its check, the retraction of its failures, or good results at the check's
+other addresses once its own has left DNS.
 """
 
 import msgspec
@@ -88,7 +96,8 @@ class ServiceMonitor:
     ) -> None:
         """Apply successes whose probes started in this whole second, and that arrived at ``now``."""
         self.results.record_successes(subject, host, second, count)
-        # While a failure waits to be counted, the successes after it must not count as having come before it.
+        # The chronic rule looks at the number of successes between failures. While it holds a failure, later successes
+        # are left out, because they would be counted as having come before that failure.
         if is_planned and self._chronic.isolated is None:
             self._chronic.test.successes += count
         if self.is_quiet:
@@ -142,7 +151,8 @@ class ServiceMonitor:
         if outage.late:
             outage.late.add_failure(failure, self.results, now, is_late=is_late)
 
-        # In the rules for rates, one outage in several spools would look like many separate failures.
+        # Canaries that were cut off send their stored results one after the other. To the rules that count failures
+        # between successes, one outage would then look like many separate failures, so they get only live results.
         is_live = votes.is_current(subject.check, at, now) and at >= votes.environment.attendance.watched_since
         follows_success = effect == "starts_run"
         if is_live and follows_success and failure.is_planned and outage.alert is None:
@@ -180,7 +190,7 @@ class ServiceMonitor:
         return target
 
     def _follow_outage(self, ended: list[Alert]) -> None:
-        """Tell the chronic rule of outages: their failures are not isolated, but those of a blip spend the budget."""
+        """Tell the chronic rule of outages. Their failures are not isolated, but a short one spends the budget."""
         if self._outage.alert:
             self._chronic.isolated = None
         for outage in ended:
@@ -227,7 +237,11 @@ class ServiceMonitor:
         self._ended.append(alert)
 
     def retract(self, cut_off: CutOff) -> list[Alert]:
-        """Forget the failures of a centre that was cut off, and remove and return the alerts that began with them."""
+        """Forget the failures of a cut-off, and remove and return the alerts that began with them.
+
+        In a cut-off, the machine that runs fivenines had lost its own network, so its canaries failed for no fault of
+        the service.
+        """
         false_alerts = [alert for alert in self.alerts if alert.began_in(cut_off)]
         for alert in false_alerts:
             self._remove(alert)

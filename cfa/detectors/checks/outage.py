@@ -1,15 +1,22 @@
 """Decide when a service's outage pages, and when it resolves (pure).
 
-**It pages** once enough living locations have failed twice in a row (:class:`~cfa.detectors.checks.target.Target`),
-the downtime of the last ten minutes has reached ``page_after``, and the failures are still the present. Downtime lies
-between the starts of failed probes; the passing of time adds none. It also pages for a partial failure
-(:mod:`cfa.detectors.checks.rates`).
+A *target* is one address of one check. Each location that probes it has a *vote* on whether it is down.
+
+**An outage pages** once enough living locations have failed twice in a row
+(:class:`~cfa.detectors.checks.target.Target`), the downtime of the last ten minutes has reached ``page_after``, and the
+failures are recent. Downtime lies between the starts of failed probes; the passing of time adds none. An outage that
+ends sooner is a *blip*.
+
+**A partial failure pages** too. That is when some probes fail and others succeed, in each of several periods in a row.
+Each period, called a *span* in :mod:`cfa.detectors.checks.rates`, is as long as ``page_after``. The downtime of a
+partial failure is *sampled*: each failed probe stands for the time until the next one.
 
 **It resolves** once every target that failed has a confirmed recovery: a good result, and a second one from a probe
 that started ten seconds later. A check with limited retries needs only the first, and the time in which a retry would
-have failed. Without a good result nothing resolves. An outage that has not paged ends as a blip at its first one.
-A partial failure must also have been healthy for a minute or three of its spans, and an outage that came back
-(:mod:`fivenines_core.wire.flapping`) for ten minutes. Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
+have failed. Without a good result nothing resolves. A partial failure must also have been healthy for a minute or
+three spans, and a flapping service (:mod:`fivenines_core.wire.flapping`) for ten minutes.
+
+Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
 """
 
 import msgspec
@@ -53,7 +60,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         if alert is None:
             return []
 
-        # In a partial failure, short runs of failures are counted as samples, and must not count twice.
+        # In a partial failure, a short run of failures has been sampled already, and must not add downtime twice.
         min_seconds = _long_seconds(votes, now) if alert.was_partial else 0.0
         targets = votes.results.checks[key.check].targets
         alert.downtime.follow(key.check, targets, target, votes.results.timing(key.check), min_seconds)
@@ -91,16 +98,17 @@ class OutageRule(msgspec.Struct, array_like=True):
         """Page if enough locations see a part of the probes fail. If it has paged already, add the target."""
         alert = self.alert
         at = failure.example.at
-        is_down_for_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
-        if alert and alert.was_partial and not is_down_for_long:
-            votes.sample(alert, [failure])
+        if alert and alert.was_partial:
+            _sample_unless_down(votes, alert, failure, target, now)
+        # An outage that has paged, and is total, is dealt with in follow_target.
         if alert and alert.has_fired and target.is_down:
             return
 
         self.recent_results.setdefault(failure.location, RecentResults()).add(at, failures=1)
         failing_since = self._partial_failure_since(votes, target, at, now)
 
-        # A failure between successes shows that the outage is not total. But a stray one after a long outage does not.
+        # A failure between successes shows that the outage is not total, so messages should stop saying "down". But a
+        # single stray failure after a long outage shows no such thing.
         follows_success = not target.is_down and at > (target.up_since or NEVER)
         if alert and alert.down_span and follows_success:
             is_stray = failing_since is None and _is_long(votes, alert.down_span, now)
@@ -147,7 +155,7 @@ class OutageRule(msgspec.Struct, array_like=True):
     # --- Resolving ---
 
     def evaluate(self, votes: ServiceVotes, now: float) -> list[Alert]:
-        """Apply the passing of time: a recovery has lasted, or the spools of all locations have arrived."""
+        """Apply the passing of time: a recovery has lasted, or all locations have sent their delayed results."""
         ended = []
         if self.alert:
             ended += self._end_if_over(votes, self.alert, now)
@@ -191,12 +199,20 @@ class OutageRule(msgspec.Struct, array_like=True):
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
         else:
             _end_without_page(votes, alert, up_since, now)
-        # It is the rest of an outage that is on record, and must not get an incident of its own.
+        # These are the last failures of an outage that has ended already. Grouping would open an incident for an alert
+        # that ends as a blip or as learned late, but opens none for one that has simply recovered.
         if alert.started_at < votes.history.recorded_until:
             alert.end_reason = RECOVERED
         self.alert = None
         _put_on_record(votes, alert, now)
         return [alert]
+
+
+def _sample_unless_down(votes: ServiceVotes, alert: Alert, failure: Failure, target: Target, now: float) -> None:
+    """Add a failure to a partial failure's downtime. A long run of failures is measured from start to end instead."""
+    is_down_for_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
+    if not is_down_for_long:
+        votes.sample(alert, [failure])
 
 
 def _end_without_page(votes: ServiceVotes, alert: Alert, up_since: float, now: float) -> None:

@@ -53,8 +53,9 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
 
 def _has_recent_result(votes: ServiceVotes, outage: Alert | None, at: float) -> bool:
     """Return whether one of a service's checks has a result that shows its present state."""
-    # It is down without an alert: somebody has resolved it by hand, and no result has come since.
-    if outage is None and any(target.adds_downtime and target.voters for target in votes.suspects.values()):
+    # If it is down without an alert, somebody has resolved it by hand, and no result has come since.
+    is_down = any(target.adds_downtime and target.voters > 0 for target in votes.suspects.values())
+    if is_down and outage is None:
         return False
     for name, check in votes.results.checks.items():
         proven_at = NEVER

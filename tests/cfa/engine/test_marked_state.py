@@ -59,16 +59,16 @@ def test_each_field_that_is_named_like_a_time_or_a_service_has_a_mark():
     assert unmarked == UNMARKED
 
 
-def times_in(value, path=""):
-    """Yield the path and the value of every number that is as large as a time of day in our era."""
-    if isinstance(value, float) and 1.5e9 < value < 2.5e9:
+def times_in(value, now, path=""):
+    """Yield the path and the value of every number that lies within two months of ``now``."""
+    if isinstance(value, float) and abs(value - now) < 60 * 86400:
         yield path, value
     elif isinstance(value, dict) and "bytes" in value:
         array = unpack(value)
-        yield from times_in(array.ravel().tolist() if array.dtype == np.float64 else [], path)
+        yield from times_in(array.ravel().tolist() if array.dtype == np.float64 else [], now, path)
     elif isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from times_in(item, f"{path}/{key}")
+            yield from times_in(item, now, f"{path}/{key}")
 
 
 def after_a_recorded_feed():
@@ -106,11 +106,11 @@ def test_setting_the_clock_back_moves_every_time_in_a_real_state(build):
     evaluator = build()
     state = msgspec.msgpack.decode(evaluator.snapshot())
     state["jobs"]["jobs"] = {}  # the times of jobs follow the calendar
-    before = dict(times_in(state))
+    before = dict(times_in(state, evaluator.at))
     for name, stored_type in stored_types(evaluator).items():
         state[name] = shift_timestamps(state[name], stored_type, 3600)
     assert before
-    assert dict(times_in(state)) == {path: at - 3600 for path, at in before.items()}
+    assert dict(times_in(state, evaluator.at)) == {path: at - 3600 for path, at in before.items()}
 
 
 def test_a_figure_that_happens_to_be_as_large_as_a_time_stays():
