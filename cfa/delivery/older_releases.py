@@ -11,7 +11,11 @@ from cfa.incidents.alert_status import WHOLE_INCIDENT
 
 
 def divide_by_service(record: Record, tracked: TrackedIncident) -> None:
-    """If the destination was told of the incident as a whole, and that now has parts, count it as told of each."""
+    """Replace a record's one entry for the whole incident with an entry for each service.
+
+    This applies only if an older release told the destination of the whole incident, and the incident now has an alert
+    for each service. The destination then counts as told of each of those alerts.
+    """
     if WHOLE_INCIDENT not in record.told or WHOLE_INCIDENT in tracked.alerts:
         return
     whole = record.told[WHOLE_INCIDENT]

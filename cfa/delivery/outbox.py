@@ -34,8 +34,10 @@ class Outbox(OutboxState):
     """The sender of stored notifications.
 
     ``paces`` maps a destination's name to its pacer, which decides when to send and which notifications to combine in
-    one message. ``permit`` returns the seconds left on this engine's lease. ``supervise`` runs each destination's task
-    and restarts the task after an error, so that one destination cannot stop the others. ``sign`` adds the link.
+    one message. ``permit`` returns the seconds left on this engine's lease, which is its right to send as the active
+    engine of an active/standby pair. ``supervise`` runs each destination's task and restarts the task after an error,
+    so that one destination cannot stop the others. ``sign`` adds the signed link with which the recipient can
+    acknowledge a notification.
     """
 
     def __init__(
@@ -86,12 +88,17 @@ class Outbox(OutboxState):
                 tasks.create_task(self._supervise(name, partial(self._run_worker, destination)), name=name)
 
     async def _resume_pacing(self) -> None:
-        """Tell the pacers of the messages of earlier runs, so that a reload shortens no grouping."""
+        """Tell each pacer when its destination last got a message, and last got a page, before this run.
+
+        A pacer holds new messages back for a while after the previous one, in order to group them. Without these times,
+        a reload would cut that wait short.
+        """
         self.delivered_at = await self.store.run(self.store.last_delivery_times) | self.delivered_at
         paged_at = await self.store.run(self.store.last_delivery_times, "trigger")
 
         def on_monotonic_clock(at: float) -> float:
-            # A time in the future means that the clock was set back. It must not hold the next page until then.
+            # A stored time in the future means that the clock was set back. abs() turns it into a time in the past, so
+            # that the next page is not held back until the clock has caught up.
             return self.monotonic() - abs(self.clock() - at)
 
         for name, pacer in self._pacers.items():

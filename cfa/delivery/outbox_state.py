@@ -32,7 +32,7 @@ class OutboxState:
     monotonic: Callable[[], float] = time.monotonic
     jitter: Callable[[], float] = random.random
     lease_seconds_left: Callable[[], float] = lambda: math.inf
-    """Return for how long this engine remains the active one of its pair."""
+    """Return for how many more seconds this engine may send, as the active engine of an active/standby pair."""
     sign: Callable[[Notification], Notification] = lambda notification: notification
     """Return a notification with its acknowledgement link."""
 
@@ -43,9 +43,15 @@ class OutboxState:
     remarks: dict[str, str | None] = field(default_factory=dict)
     """For each destination, the problem (such as a rejected recipient) with its last partly successful delivery."""
     permanently_rejected: set[int] = field(default_factory=set)
-    """The outbox numbers of the notifications that their destination has rejected permanently."""
+    """The row numbers, in the outbox table, of the notifications that their destination has rejected permanently.
+
+    The workers fill it. The delivery monitor reads it, to notify the fallback destination without further waiting.
+    """
     waiting_times: dict[int, WaitingTimes] = field(default_factory=dict)
-    """The times of the pending notifications, by outbox number. The database has only times of day, which may step."""
+    """The monotonic times of the pending notifications, by row number.
+
+    The database stores only times of day, which jump when the system clock is set and so cannot measure a wait.
+    """
     time_to_page: TimeToPage = field(default_factory=TimeToPage)
 
     async def waiting(self, destination: str) -> list[PendingNotification]:

@@ -1,4 +1,9 @@
-"""Say which alerts of an incident each destination should know of now: by route, fallback or escalation (pure)."""
+"""Say which alerts of an incident each destination should know of now: by route, fallback or escalation (pure).
+
+An *alert* is one service's problem within an incident. It reaches a destination in one of three ways, which a
+``Routing`` records: a configured *route* names the destination; the destination is the *fallback* of another that has
+not accepted the page; or an *escalation* names it, because nobody has acknowledged the page in time.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -16,7 +21,10 @@ from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
 
 def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None) -> Owed:
-    """Return what an alert calls for at a destination that it reaches by this way."""
+    """Return the kind of message that a destination is owed for an alert.
+
+    ``routing`` is the way by which the alert reaches the destination, or None if it does not reach it.
+    """
     if routing is None or alert.muted_by or alert.phase == "pending":
         return Owed.NOTHING
     if alert.phase == "ended":
@@ -26,6 +34,7 @@ def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None
         return Owed.TICKET_FOR_EACH_CHANGE if is_each_report_news else Owed.TICKET
     if alert.has_paged:
         return Owed.PAGE
+    # The service fails again soon after a recovery (a "return"), and has not yet failed for long enough to page.
     if alert.returns:
         return Owed.UPDATE_FOR_RETURN
     return Owed.NOTHING
@@ -33,10 +42,12 @@ def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None
 
 def _was_missed(incident: Incident, routing: Routing) -> bool:
     """Return whether an outage that is over would have paged this destination, had there been time."""
-    # Its results arrived late. That is announced as it closes, and not again when somebody adds a note.
+    # The outage was over before its probe results arrived. It is announced when the incident closes, and not again at a
+    # later event, such as somebody adding a note.
     if incident.reason == LEARNED_LATE and incident.timeline[-1].event in ("closed", "muted"):
         return True
-    # Its page is still stuck at another destination. Of a false alarm, the fallback need not hear at all.
+    # This is the fallback of a destination that has still not accepted the page. The fallback is told of the outage,
+    # unless the incident was retracted as a false alarm.
     return routing.origin == "fallback" and not incident.is_retracted
 
 
@@ -50,7 +61,8 @@ def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory
         return routed
     for service in tracked.alerts:
         destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, faults)
-        # A removed service has lost its routes, and a page without a route goes to everybody. Its end must not.
+        # A service that was removed from the configuration has no routes any more, and a page without a route goes to
+        # everybody. The end of its alert should go only to the destinations that were told of the alert.
         if _is_removed(tracked.incident, service, inventory):
             informed = [name for name, record in tracked.records.items() if service in record.told]
             if informed:
@@ -63,7 +75,7 @@ def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory
 def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
     if incident.source is Source.JOB:
         service = incident.services[0]
-    # A configuration in the long form may list no services at all.
+    # A configuration may list no services at all. A missing name then does not mean a removal.
     if service == WHOLE_INCIDENT or not inventory.services:
         return False
     return service not in inventory.services
@@ -76,7 +88,8 @@ def _destinations_of(
     severity: NotifiedSeverity = "page" if incident.severity == "page" else "ticket"
     try:
         destinations = list(routes.destinations_for(incident, severity, part))
-        # An outage that was learned of late is only a ticket, but it goes to those whom it would have paged too.
+        # An outage that was over before its results arrived is only a ticket, but the destinations that it would have
+        # paged get that ticket too.
         if incident.reason == LEARNED_LATE:
             destinations += routes.destinations_for(incident, "page", part)
     except Exception as error:  # noqa: BLE001 -- the barrier reports it
@@ -91,9 +104,11 @@ def _destinations_of(
 def current_routings(
     tracked: TrackedIncident, routes: Routes, overdue: Sequence[Notification], is_failing: IsFailing, now: float
 ) -> Routings:
-    """Return the routed alerts, with the fallbacks for ``overdue`` messages and the escalations that are due.
+    """Return the alerts that each destination is owed now, by routes, fallbacks and escalations together.
 
-    If an alert reaches a destination by several ways, the first of these three counts.
+    ``overdue`` holds the messages that their destination has failed to accept in time, so that its fallback is due. If
+    an alert reaches a destination in several ways, a route counts before a fallback, and a fallback before an
+    escalation.
     """
     routings = {destination: dict(services) for destination, services in tracked.routed.items()}
     for notification in overdue:
@@ -108,7 +123,8 @@ def _add_fallback(routings: Routings, tracked: TrackedIncident, routes: Routes, 
     failing = routes.aliases[overdue.destination]
     fallback = routes.aliases[routes.fallbacks[failing].fallback or failing]
     services = list(overdue.announces)
-    # Services that have since come to share the stuck page have no message of their own, and are stuck with it.
+    # A service that fails later may be counted under the stuck page instead of getting a page of its own. So the
+    # fallback is owed every alert that is open at the failing destination.
     if overdue.notify == "trigger" and failing in tracked.records:
         services += [told.service for told in tracked.records[failing].open]
     _add(routings, fallback, services, Routing("fallback", failing_destination=failing))
@@ -122,7 +138,8 @@ def _add_escalations(
         for service in _unacknowledged_services(tracked, paged_by=now - escalation.after_seconds):
             if not concerns(escalation.services, incident, tracked.parts.get(service)):
                 continue
-            # An alert stays open while its recovery is watched. Nobody more is woken for that.
+            # An alert stays open for a while after its service works again, to see whether the recovery lasts. It is
+            # not escalated during that time.
             if not is_failing(incident, service):
                 continue
             for name in escalation.to:
@@ -130,8 +147,9 @@ def _add_escalations(
 
 
 def _unacknowledged_services(tracked: TrackedIncident, paged_by: float) -> list[str]:
-    """Return the services whose latest page went out by that time, and is not acknowledged."""
-    # The log has every service's page. It starts the wait only where no person was told at all.
+    """Return the services whose latest page was planned at or before ``paged_by``, and is not acknowledged."""
+    # The log destination gets every page, but wakes nobody. The wait for an escalation therefore counts from the log's
+    # page only if no other destination was told of the incident.
     records = [record for name, record in tracked.records.items() if name != LOG]
     if not records:
         records = list(tracked.records.values())

@@ -1,8 +1,12 @@
 """Group, rate-limit and retry the notifications for one destination (pure).
 
-A notification that may not be sent yet waits, and is later combined with the others that are waiting if the
-destination supports that. A destination that was away gets each incident's backlog as one notification, and those that
-have ended in one message.
+A notification that may not be sent yet waits, and is later combined with the others that are waiting if the destination
+supports that. When a destination works again after failed deliveries, it *catches up*: the waiting notifications of
+each incident are condensed into one, and all incidents that have ended meanwhile share one message.
+
+Each pending notification is a *row* of the outbox table. A destination may have several recipients, such as mail
+addresses. If a delivery reaches only some of them, the row stays pending, and its ``notification.only`` lists the
+recipients that are left.
 
 A fire drill (a test page) never delays a real notification. It is sent alone and last, and counts towards neither
 grouping nor the rate limit.
@@ -32,8 +36,9 @@ Backlog = Sequence[PendingNotification]
 class Pacer:
     """The grouping and rate limit of one destination, with the times of its recent messages.
 
-    ``can_batch`` is true for one that people read, which can show several incidents in one message. ``can_condense``
-    is false for a program, which must get every notification.
+    ``can_batch`` is true for a destination that people read, such as a chat, where one message can show several
+    incidents. ``can_condense`` is true if one notification may replace several about the same incident. It is false for
+    a destination that a program reads, which must get every notification.
     """
 
     def __init__(
@@ -102,13 +107,15 @@ class Pacer:
         if not ended or not self._can_batch:
             return [_together([backlog]) for backlog in due]
         still_open = [_together([backlog]) for backlog in due if not _has_ended(backlog)]
-        # Those whose retry is not due yet go along, or the past would trickle in over the next minute.
+        # Ended incidents whose retry is not due yet are included too. Otherwise news of outages that are over would
+        # arrive in separate messages over the next minute.
         ended += [backlog for backlog in backlogs if _has_ended(backlog) and backlog not in ended]
         return [*still_open, _together(ended)]
 
     def messages(self, batch: Batch, at: float) -> dict[tuple[int, ...], Notification]:
-        """Return the notifications to send for a batch, by the numbers of the rows that each stands for."""
-        # A digest lists each of its notifications. Only those that piled up after a failure are condensed.
+        """Return the notifications to send for a batch, each keyed by the numbers of the rows that it covers."""
+        # A digest, the message that grouping makes of several notifications, lists each of them. Notifications are
+        # condensed only if they piled up after a failed delivery.
         is_fresh_digest = self.is_batching and not any(pending.attempts for pending in batch)
         if is_fresh_digest or not self._can_condense:
             return {(pending.number,): pending.notification for pending in batch}
@@ -122,7 +129,7 @@ class Pacer:
         return messages
 
     def resume(self, sent_at: float, paged_at: float) -> None:
-        """Go on from the last message and the last page of an earlier run, so that a reload shortens no grouping."""
+        """Take over the times of the last message and the last page, so that a reload does not cut grouping short."""
         self._last_sent_at = max(self._last_sent_at, sent_at)
         self._paged_at = max(self._paged_at, paged_at)
 
@@ -163,7 +170,8 @@ class Pacer:
 def _due_backlogs(backlogs: Sequence[Backlog], now: float) -> list[Backlog]:
     """Return the backlogs to send now: those with an open page first, and those of ended incidents last."""
     due = [backlog for backlog in backlogs if _next_at(backlog) <= now]
-    # If the destination is back, the retry of a lesser message must not overtake a page that is still backing off.
+    # If a retry without an open page is due, the open pages are sent too, even if their own retry is not due. Otherwise
+    # a destination that works again could get a mere update before a page.
     is_lesser_retry_due = any(backlog[0].attempts and not _has_open_page(backlog) for backlog in due)
     if is_lesser_retry_due:
         due = [backlog for backlog in backlogs if _next_at(backlog) <= now or _has_open_page(backlog)]
@@ -174,7 +182,11 @@ def _due_backlogs(backlogs: Sequence[Backlog], now: float) -> list[Backlog]:
 
 
 def _next_at(backlog: Backlog) -> float:
-    """Return when an incident is due. News for all recipients does not wait for a retry to some of them."""
+    """Return when an incident's backlog is next due.
+
+    That is normally when its first row is due. But if that row only waits to retry some recipients, a later row for all
+    recipients makes the backlog due earlier.
+    """
     for pending in backlog:
         if _is_for_everybody(pending):
             return min(backlog[0].next_at, pending.next_at)
@@ -213,7 +225,11 @@ def _first_of(backlog: Backlog) -> Batch:
 
 
 def _together(backlogs: Sequence[Backlog]) -> Batch:
-    """Return the rows for one attempt. Those that wait for a broken recipient take no room from the rest."""
+    """Return the rows of these backlogs as one batch, with at most ``MAX_BATCH_SIZE`` rows for all recipients.
+
+    Rows that are left for only some recipients do not count towards the limit, so that retries to a broken recipient
+    cannot crowd out new notifications.
+    """
     rows = [pending for backlog in backlogs for pending in backlog]
     for_everybody = [pending for pending in rows if _is_for_everybody(pending)]
     surplus = {pending.number for pending in for_everybody[MAX_BATCH_SIZE:]}

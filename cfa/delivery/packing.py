@@ -1,4 +1,9 @@
-"""Pack the steps of an incident's alerts into one notification for one destination (pure)."""
+"""Pack the steps of an incident's alerts into one notification for one destination (pure).
+
+An *alert* is one service's problem within an incident. Its *step* is the result of comparing it with the destination's
+``record`` of earlier messages: ``step.kind`` is the kind of message that is due, if any, and ``step.told`` is what the
+destination will know of the alert afterwards. The kind ``trigger`` is a page.
+"""
 
 from dataclasses import replace
 from typing import NamedTuple
@@ -18,10 +23,14 @@ from fivenines_core.model.formatting import duration
 from fivenines_core.wire.flapping import RETURNED
 
 _ANNOUNCING_REASONS = (RETURNED, JOINED, FOLLOWS)
-"""The reasons of the updates that stand for a page."""
+"""The reasons of the updates that announce a failing service in place of a page.
+
+The service fails again soon after a recovery (``RETURNED``), is added to a page that the destination already has
+(``JOINED``), or fails because a service that it needs is down (``FOLLOWS``).
+"""
 _ANY_OTHER_REASON = "*"
 _REASONS_BY_IMPORTANCE = (*_ANNOUNCING_REASONS, ACKNOWLEDGED, _ANY_OTHER_REASON, CHANGED, REMINDER)
-"""Of several reasons for an update, the message gives the first."""
+"""The most important reason comes first. An update that has several reasons states only the most important one."""
 
 
 class Heading(NamedTuple):
@@ -61,7 +70,10 @@ def _importance(reason: str) -> int:
 
 
 def _is_correction_due(context: PlanningContext) -> bool:
-    """Return whether a page that was resolved as a real outage has since proved to be a false alarm."""
+    """Return whether a page that was resolved as a real outage has since proved to be a false alarm.
+
+    ``CENTRE_CUT_OFF`` means that the probes failed only because the central fivenines machine had lost its own network.
+    """
     last = context.record.last
     if last is None or last.notify != "resolve":
         return False
@@ -69,7 +81,7 @@ def _is_correction_due(context: PlanningContext) -> bool:
 
 
 def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incident) -> Notification:
-    """Return the notification for these steps, about the incident as it is to be ``shown``."""
+    """Return the notification for these steps. ``shown`` is the incident, narrowed to what the destination sees."""
     record = context.record
     if heading.kind == "trigger":
         steps = _with_followers_paged(steps, shown)
@@ -102,7 +114,11 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
 
 
 def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
-    """Return the steps of a page. A follower that a page names has had its page, and needs no later one."""
+    """Return the steps, with each follower that appears in this page marked as paged.
+
+    A *follower* is a service that fails because a service that it needs is down, such as a shop and its database. It
+    normally gets only an update (the stage ``named``). Once a page has listed it, it needs no later page of its own.
+    """
     steps = dict(steps)
     for service, step in steps.items():
         is_in_page = step.kind is not None or service in shown.services
@@ -112,7 +128,10 @@ def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
 
 
 def _routing_to_explain(context: PlanningContext, steps: Steps, announces: tuple[str, ...]) -> Routing:
-    """Return the way by which the message's new alerts have come here. A follow-up needs no explanation."""
+    """Return whether the message's new alerts came by route, fallback or escalation.
+
+    A message without new alerts needs no explanation of why it was sent, and so gets ``BY_ROUTE``.
+    """
     new_services = list(announces)
     if not announces and not context.record.open:
         new_services = [service for service, step in steps.items() if step.kind]
@@ -135,6 +154,10 @@ def _reason_and_remark(context: PlanningContext, reason: str, routing: Routing) 
 
 
 def _origin(context: PlanningContext, routing: Routing) -> str | None:
+    """Return why the destination gets the message, or None if a route sends the incident there.
+
+    ``follow`` marks a later message to a destination that first heard of the incident by fallback or escalation.
+    """
     if routing != BY_ROUTE:
         return routing.origin
     if context.destination in context.tracked.routed:
@@ -158,14 +181,15 @@ def _continued_message(record: Record, kind: NotificationKind, shown: Incident) 
 
 def _next_number(record: Record, kind: NotificationKind, shown: Incident) -> int:
     number = record.counts[kind] + 1
-    # Receivers know ticket 1 as the one that opens, so the closed ticket of a missed outage begins at 2.
+    # Receivers take ticket message number 1 to open a ticket. An outage that was over before it could be announced has
+    # only a closing message, which therefore gets number 2.
     if kind == "ticket" and shown.state == "closed":
         return max(number, 2)
     return number
 
 
 def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) -> tuple[str, ...]:
-    """Return the services that the message's link may acknowledge, or none if it may acknowledge all."""
+    """Return the services that the message's acknowledgement link covers. An empty tuple means all services."""
     # A pending alert counts, because it may have paged by the time that somebody follows the link.
     not_ended = {service for service, alert in context.tracked.alerts.items() if alert.phase != "ended"}
     own = not_ended & {*services_still_open(steps), *context.routings}
@@ -175,7 +199,12 @@ def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) 
 
 
 def _once_sent(context: PlanningContext, told: Reported, reason: str, events: tuple[PagerEvent, ...]) -> Reported:
-    """Return what the destination knows of an alert, with what the message as a whole does for it."""
+    """Return ``told``, updated with the effects of the whole message on that alert.
+
+    If the message opens an alert in a pager, ``woken_for`` records for which of the service's repeated failures it did,
+    so that the same failure does not wake anybody twice. A reminder, or a message about an alert that was restored from
+    a backup, restarts the wait for the next reminder.
+    """
     if OPEN_PAGE in events and told.awaits_acknowledgement:
         return msgspec.structs.replace(told, woken_for=context.tracked.alerts[told.service].returns)
     if reason in (REMINDER, RESTORED):

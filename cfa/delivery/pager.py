@@ -1,7 +1,12 @@
 """Decide what a message does in a pager, by a table of the states of the pager's alert (pure).
 
-A chat shows every message. A pager, such as PagerDuty, keeps one alert for each key, and wakes somebody only when an
-alert opens. An incident has two keys there: one for its page, and one for its ticket.
+A chat shows every message. A pager, such as PagerDuty, instead receives *events* that open, update or close its own
+alerts, and wakes somebody only when an alert opens. It identifies each alert by a *key*. An incident has two keys
+there, one for its page and one for its ticket, each made of the incident's id and a *suffix*. ``record.held`` lists the
+suffixes of the alerts that the pager has open.
+
+A *return* is a failure of a service soon after its recovery. A return is announced by an update, and gets a page only
+if it lasts.
 """
 
 from collections.abc import Mapping
@@ -28,11 +33,11 @@ class PagerSignal(Enum):
     PAGE = auto()
     """Somebody must be woken."""
     PAGE_FOR_KNOWN_FAILURE = auto()
-    """A page for a failure whose return has opened the pager's alert already."""
+    """A page for a return that has lasted, when the update about that return has already opened the pager's alert."""
     RETURN = auto()
-    """An update that a service fails again, under the flapping rule."""
+    """An update that announces a return."""
     NEWS = auto()
-    """Any other update that is worth a note."""
+    """Any other update that the pager's open alert should show."""
     NO_NEWS = auto()
     """A reminder, which pagers send by themselves, or an update while all alerts are muted."""
     TICKET = auto()
@@ -58,7 +63,8 @@ EVENTS: Mapping[tuple[PageState, PagerSignal], tuple[PagerEvent, ...]] = Mapping
         (PageState.CLOSED, PagerSignal.TICKET): (OPEN_TICKET,),
         # This leaves a trace of the outage, and wakes nobody.
         (PageState.CLOSED, PagerSignal.MISSED_OUTAGE): (OPEN_TICKET, CLOSE_TICKET),
-        # A trigger for an open alert wakes nobody, and somebody may have acknowledged that alert in the pager.
+        # A trigger for an open alert wakes nobody, and somebody may have acknowledged that alert in the pager. So the
+        # alert is closed and opened again.
         (PageState.OPEN, PagerSignal.PAGE): (CLOSE_PAGE, OPEN_PAGE),
         (PageState.OPEN, PagerSignal.PAGE_FOR_KNOWN_FAILURE): (OPEN_PAGE,),
         (PageState.OPEN, PagerSignal.RETURN): (UPDATE_PAGE,),
@@ -68,13 +74,19 @@ EVENTS: Mapping[tuple[PageState, PagerSignal], tuple[PagerEvent, ...]] = Mapping
         (PageState.OPEN, PagerSignal.MISSED_OUTAGE): (OPEN_TICKET, CLOSE_TICKET),
     }
 )
-"""The events for each state and signal. The end of the last alert is no signal: it closes whichever keys are open."""
+"""The events for each state and signal.
+
+A message that ends the destination's last open alert does not use this table. It closes whichever keys are open.
+"""
 
 
 def pager_events(
     record: Record, kind: NotificationKind, reason: str, steps: Steps, alerts: Mapping[str, AlertStatus]
 ) -> tuple[PagerEvent, ...]:
-    """Return the events of a message of this ``kind`` and ``reason``, which carries these ``steps``."""
+    """Return the pager events for a message of this ``kind`` and ``reason``.
+
+    ``record`` is what the pager was told before. ``steps`` says, for each service, what the message tells the pager.
+    """
     still_open = services_still_open(steps)
     if not still_open:
         if record.open or kind != "ticket":
@@ -91,7 +103,7 @@ def pager_events(
 
 
 def close_all(held: tuple[str, ...]) -> tuple[PagerEvent, ...]:
-    """Return the events that close the alerts with these suffixes. A pager is never told the end of any other."""
+    """Return the events that close the pager's open alerts, whose suffixes are ``held``."""
     return tuple(PagerEvent("resolve", suffix) for suffix in held)
 
 
@@ -116,7 +128,7 @@ def _signal_of_update(reason: str, open_alerts: list[AlertStatus]) -> PagerSigna
 def _signal_of_page(record: Record, steps: Steps, alerts: Mapping[str, AlertStatus]) -> PagerSignal:
     for service, step in steps.items():
         told = record.open_alert(service)
-        # A page also names the returns that have had only an update so far, and so becomes theirs too.
+        # A page also lists the services whose return has had only an update so far, so it is their page too.
         is_unpaged_return = told is not None and told.stage == "returned" and step.stays_open
         if (step.kind == "trigger" or is_unpaged_return) and not _has_woken_for(record, alerts[service]):
             return PagerSignal.PAGE
@@ -126,7 +138,9 @@ def _signal_of_page(record: Record, steps: Steps, alerts: Mapping[str, AlertStat
 def _has_woken_for(record: Record, alert: AlertStatus) -> bool:
     """Return whether the pager's alert was opened for this very failure, so that nobody has to be woken again."""
     told = record.open_alert(alert.service)
+    # woken_for is the service's count of returns when the pager's alert was opened. Another count is another failure.
     if told is None or told.woken_for != alert.returns:
         return False
-    # Whoever took a return knows that it may last. Any other page after an acknowledgement is news to them.
+    # Somebody who has acknowledged a return knows that it may last, and is not woken again when it does (STAYS_DOWN).
+    # Any other page after an acknowledgement must wake them.
     return told.stage != "acknowledged" or alert.reason == STAYS_DOWN

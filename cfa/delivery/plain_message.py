@@ -1,6 +1,8 @@
-"""Write a page or its end without the usual rules, for when comparing or packing has raised an exception (pure).
+"""Write a simple page or all-clear, for when the normal planning of a message has raised an exception (pure).
 
-The message shows the whole incident, and shares no page. It depends on as little code as possible.
+A bug in :mod:`cfa.delivery.comparison` or :mod:`cfa.delivery.packing` must not lose a page, so this module depends on
+as little code as possible. Its message shows the whole incident, not only the destination's own services. A service
+that has not been announced yet always gets a new page, even where the normal rules would send only an update.
 """
 
 from cfa.delivery.pager import OPEN_PAGE, close_all
@@ -18,7 +20,7 @@ def plain_message(context: PlanningContext) -> Notification | None:
     announced = {told.service for told in record.open if told.stage != "ticket"}
 
     kind: NotificationKind
-    held: tuple[str, ...]
+    held: tuple[str, ...]  # the alerts that a pager, such as PagerDuty, has open afterwards, by their key's suffix
     if any(alert.service not in announced for alert in paging):
         kind = "trigger"
         # A trigger for an open alert wakes nobody, so the pager's old alerts are closed first.

@@ -1,10 +1,12 @@
 """Plan the notifications that are owed, by comparing each incident with what each destination was told (pure).
 
-For each destination of an incident, the planner
+An *alert* is one service's problem within an incident. For each destination of an incident, the planner
 
-1. finds the alerts that it should know of (:mod:`~cfa.delivery.owed`),
-2. compares each with its record (:mod:`~cfa.delivery.facts`, :mod:`~cfa.delivery.comparison`), and
-3. packs the resulting steps into at most one message (:mod:`~cfa.delivery.packing`).
+1. finds the alerts that the destination should know of (:mod:`~cfa.delivery.owed`),
+2. compares each alert with the *record* of what the destination was told (:mod:`~cfa.delivery.facts`,
+   :mod:`~cfa.delivery.comparison`), which gives a *step*: the kind of message that is due for the alert, if any, and
+   what the destination knows afterwards, and
+3. packs the steps into at most one message (:mod:`~cfa.delivery.packing`).
 
 A notification is identified by its incident, its kind (``notify``), its number within that kind and its destination.
 """
@@ -47,8 +49,10 @@ def _as_it_is(incident: Incident) -> Incident:
 class Planner:
     """The open and recently closed incidents, with what each destination knows of them.
 
-    ``at`` is the time in a message. ``now`` is for waiting, and does not follow a step of the clock. The engine replaces
-    ``is_failing`` and ``refresh`` with functions that ask its detectors.
+    The methods take two times. ``at`` is the time of day, which messages show. ``now`` measures the waits for reminders
+    and escalations, and does not jump when the system clock is set.
+
+    The engine replaces ``is_failing`` and ``refresh`` with functions that ask its detectors.
     """
 
     def __init__(self, routes: Routes | tuple[str, ...], region: str, inventory: Inventory = NO_INVENTORY) -> None:
@@ -66,7 +70,10 @@ class Planner:
         return tuple(self._plan_incident(tracked, (), event.at, now or event.at, _as_it_is))
 
     def plan_due(self, at: float, now: float, overdue: Sequence[Notification] = ()) -> list[Notification]:
-        """Return the notifications that time calls for: reminders, escalations, and fallbacks for ``overdue`` ones."""
+        """Return the reminders, escalations and fallback messages that have become due.
+
+        ``overdue`` holds the notifications that their destination has failed to accept in time.
+        """
         overdue_by_incident: dict[str, list[Notification]] = {}
         for notification in overdue:
             overdue_by_incident.setdefault(notification.incident.id, []).append(notification)
@@ -97,7 +104,8 @@ class Planner:
         routings = self._routings(tracked, overdue, now)
         planned = []
         for destination in dict.fromkeys((*routings, *tracked.records)):
-            # The records of the earlier destinations count their messages as sent, so an exception must not lose those.
+            # The messages planned so far in this loop are already recorded as sent. An exception at one destination
+            # must not escape, or those messages would be lost.
             try:
                 context = self._context(tracked, destination, routings.get(destination, {}), at, now)
                 planned += self._plan_destination(context, refresh)
@@ -114,7 +122,7 @@ class Planner:
             return tracked.routed
 
     def _plan_destination(self, context: PlanningContext, refresh: Refresh) -> list[Notification]:
-        """Bring a destination's record up to date, and return the message that this takes, if any."""
+        """Return the message that a destination is due, if any, and add it to the destination's record."""
         try:
             message = self._next_message(context, refresh)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
@@ -132,7 +140,7 @@ class Planner:
         return planned
 
     def _next_message(self, context: PlanningContext, refresh: Refresh) -> Notification | None:
-        """Return the message that a destination is due. Steps that need none are recorded at once."""
+        """Return the message that a destination is due. If no step needs a message, only record the steps."""
         steps = self._steps(context)
         if _awaits_other_recoveries(context, steps):
             return None
@@ -148,6 +156,7 @@ class Planner:
         return {service: compare(facts, context.now) for service, facts in gather_facts(context).items()}
 
     def _is_worth_sending(self, message: Notification, incident: Incident) -> bool:
+        # A pager, such as PagerDuty, is sent only the events that open, update or close its alerts.
         if message.destination in self.routes.pagers:
             return bool(message.events)
         # Something that happened once, such as the repair of a database, needs no all-clear.
@@ -187,14 +196,16 @@ class Planner:
     def recall(self, incident: Incident, sent: Iterable[Notification], counts: Counts, now: float) -> None:
         """Track a stored incident. ``sent`` has each destination's latest notification, the newest last."""
         tracked = self._track(incident)
-        # The numbers go on even where nothing was delivered, because a number that is used twice would be dropped.
+        # The numbering continues even for a destination that has received nothing, because a new notification with a
+        # number that was used before would be dropped as a duplicate.
         for stored_name, numbers in counts.items():
             if destination := self.routes.aliases.get(stored_name):
                 tracked.records.setdefault(destination, Record()).counts |= numbers
         for last in sent:
             if destination := self.routes.name_for(last.destination, last.address):
                 self._recall_record(tracked, destination, last, counts[last.destination], now)
-        # The destinations of a removed service depend on who was told of it, which is known only now.
+        # Route the incident again. The alert of a service that has left the configuration goes only to the destinations
+        # that were told of it, and their records have only just been rebuilt.
         self._track(incident)
         for destination in tracked.records:
             context = self._context(tracked, destination, tracked.routed.get(destination, {}), now, now)
@@ -212,7 +223,10 @@ class Planner:
         tracked.records[destination] = record
 
     def _repeat_silent_steps(self, context: PlanningContext) -> None:
-        """Record the steps that take no message. No notification holds them, so a restart has forgotten them."""
+        """Record again the steps that need no message.
+
+        Records are rebuilt from stored notifications, so a restart forgets any step that did not produce one.
+        """
         for service, step in self._steps(context).items():
             if step.told and not step.kind:
                 context.record.told[service] = step.told
@@ -238,7 +252,11 @@ def _awaits_other_recoveries(context: PlanningContext, steps: Steps) -> bool:
 
 
 def _ends_soon(context: PlanningContext, service: str) -> bool:
-    """Return whether an outage has had a good result. A return or a partial failure needs long to recover."""
+    """Return whether a service's alert is about to end, because the service was down and now succeeds again.
+
+    This is never true of a service that is flapping (``returns``), or that failed only some of its probes. Their alerts
+    stay open for much longer after the last failure.
+    """
     part = context.tracked.parts[service]
     is_partial_failure = part.down_since == NEVER
     if part.returns or is_partial_failure:

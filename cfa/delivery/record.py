@@ -15,21 +15,25 @@ class Record:
     """One destination's knowledge of one incident. After a restart, it is rebuilt from the latest notification."""
 
     told: dict[str, Reported] = field(default_factory=dict)
-    """What it knows of each alert, by service."""
+    """What the destination knows of each alert (one service's problem within the incident), by service."""
     counts: Counter[str] = field(default_factory=Counter)
-    """The number of its latest notification of each kind."""
+    """The sequence number of the destination's latest notification of each kind, such as ``update``."""
     held: tuple[str, ...] = ()
-    """The suffixes of the alerts that it has open, if it is a pager."""
+    """The alerts that a pager, such as PagerDuty, has open: one for the incident's page, one for its ticket, or both.
+
+    Each is given by the suffix that follows the incident's id in the pager's key for that alert.
+    """
     last: Notification | None = None
-    """Its latest notification."""
+    """The latest notification to the destination."""
     sent_at: float = NEVER
-    """When that was planned, on the clock for waiting."""
+    """When ``last`` was planned, on the planner's clock, which does not jump when the system clock is set."""
 
     @classmethod
     def after(cls, last: Notification, counts: Counter[str], now: float) -> Self:
         """Rebuild a record from the latest notification.
 
-        The clock may have been set back since. A time in the future would put off reminders and escalations.
+        Stored times are capped at ``now``. The clock may have been set back since they were stored, and a time in the
+        future would put off reminders and escalations.
         """
         told = {
             each.service: replace(each, at=min(each.at, now), reminded_at=min(each.reminded_at, now))
@@ -43,7 +47,7 @@ class Record:
         return [told for told in self.told.values() if told.is_open]
 
     def open_alert(self, service: str) -> Reported | None:
-        """Return what the destination knows of a service's alert, or None unless that is open here."""
+        """Return what the destination knows of a service's alert, or None unless that alert is in ``open``."""
         told = self.told.get(service)
         return told if told and told.is_open else None
 

@@ -1,4 +1,8 @@
-"""Choose the destinations that are owed an alert by the routes (pure)."""
+"""Choose the destinations that are owed an alert by the routes (pure).
+
+An incident may affect several services, and each service's *part* of the incident is routed separately. Where ``part``
+is None, the incident is routed as a whole.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -21,19 +25,26 @@ _TROUBLES_THAT_CAN_WAIT = (
     TroubleKind.ENGINE_NAME_TAKEN,
     TroubleKind.RELOAD_REJECTED,
 )
-"""The troubles whose tickets keep to ``ticket_hours``. The others may hide an outage, or close before the morning."""
+"""The problems of fivenines itself whose tickets wait for a route's ``ticket_hours``, such as office hours.
+
+Its other problems are sent at once, because they may hide an outage, or may close before those hours begin.
+"""
 
 
 class Routes:
-    """The routing table. A destination is its address: of several names for one, only the first is ever returned.
+    """The routing table.
+
+    Several configured names may have the same address, that is, deliver to the same place. They count as one
+    destination, under the first of those names, so that no message arrives twice.
 
     * The log gets everything.
     * Without routes, a destination gets every incident of a severity that it accepts.
     * With routes, it gets only those that a route sends to it.
-    * A page that matches no route goes to all destinations that accept pages, so that it is not lost. Those that only
-      escalations name wait for their turn.
+    * A page that matches no route goes to all destinations that accept pages, so that it is not lost. A destination
+      that only escalations name is left out, and gets the page when its escalation is due.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
-    * A team's destination that no route names gets none of these, except a page that nobody else accepts.
+    * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
+      page that would otherwise reach nothing but the log.
     """
 
     def __init__(
@@ -52,7 +63,7 @@ class Routes:
         self.aliases: dict[str, str] = {}
         """Maps each name to the one under which its address is notified."""
         self.fallbacks: dict[str, Destination] = {}
-        """The settings that give a destination its fallback."""
+        """For each destination that has a fallback, the settings of the first of its names that configures one."""
         for name, settings in configured.items():
             first_name = self._first_name_by_address.setdefault(settings.address, name)
             self.aliases[name] = first_name
@@ -85,13 +96,17 @@ class Routes:
         )
 
     def name_for(self, name: str, address: str) -> str | None:
-        """Return the destination that has a message which went to this name and ``address``, if that is known."""
+        """Return the current name of the destination to which a stored message went, or None if it no longer exists.
+
+        ``name`` and ``address`` are those stored with the message. The configuration may have changed since.
+        """
         if address in self._first_name_by_address:
             return self._first_name_by_address[address]
         # A message without an address is still waiting, and goes to whatever its name stands for now.
         if not address:
             return self.aliases.get(name)
-        # The second digest of an address stays the same if the destination's files have moved, as in a restore.
+        # An address is two hashes of the destination's settings, joined by a slash. The second ignores the folders of
+        # the destination's files, so it still matches if they have moved, as in a restore from a backup.
         _, _, digest = address.partition("/")
         if self.addresses.get(name, "").endswith(digest):
             return self.aliases.get(name)
@@ -128,13 +143,17 @@ class Routes:
         if matching or severity == "ticket":
             chosen = {name for route in matching for name in route.to}
         else:
-            # A page without a route must not be lost. The next people in line get it at once only if nobody else does.
+            # A page without a route must not be lost, so it goes to everybody. Destinations that only escalations name
+            # are left out, unless nobody else would get it.
             first_in_line = set(names) - self._only_for_escalations - {LOG_NAME}
             chosen = first_in_line or set(names)
         return [name for name in names if name in chosen or name == LOG_NAME]
 
     def ticket_hours(self, name: str, incident: Incident, part: AffectedService | None) -> list[str]:
-        """Return the hours of each route that takes a ticket to a destination, or none if it must not wait."""
+        """Return the ``ticket_hours`` of each route that takes this ticket to a destination.
+
+        An empty list means that the ticket may be sent at any time.
+        """
         if name not in self._with_ticket_hours or not _can_wait(incident):
             return []
         own_names = {each for each in self.accepting("ticket") if self.aliases[each] == name}
@@ -156,7 +175,7 @@ def _can_wait(incident: Incident) -> bool:
     """Return whether a ticket may wait for a team's hours."""
     if incident.finding == "monitoring_blind":
         return False
-    # An outage that was learned of late is closed already. It is announced at once, or never.
+    # An outage that was over before its results arrived is closed already. It is announced at once, or never.
     if incident.reason == LEARNED_LATE:
         return False
     return incident.trouble is None or incident.trouble in _TROUBLES_THAT_CAN_WAIT
@@ -179,7 +198,10 @@ def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, part:
 
 
 def concerns(names: Sequence[str], incident: Incident, part: AffectedService | None) -> bool:
-    """Return whether a ``part``, or else the whole incident, is about one of these services or tables, if any."""
+    """Return whether a ``part``, or else the whole incident, is about one of the named services or tables.
+
+    Empty ``names`` match everything. A scope gives its service under the key ``table`` too, so one lookup finds both.
+    """
     if not names:
         return True
     tables = {_scope(incident, part).get("table", "")}

@@ -1,4 +1,9 @@
-"""Choose the services that a message shows: the destination's own, and the cause that they share (pure)."""
+"""Choose the services that a message shows: the destination's own, and the cause that they share (pure).
+
+An incident has one *alert* for each affected service. ``steps`` says, by service, what this message does for the
+destination: ``step.kind`` is set if there is news of the service, and ``step.told`` is what the destination knows of
+its alert afterwards (None if it has never heard of it). A message of the kind ``trigger`` is a page.
+"""
 
 from dataclasses import replace
 
@@ -13,7 +18,8 @@ from cfa.messages.narrowing import narrowed
 
 def shown_incident(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:
     """Return the ``incident`` as the destination should see it in a message of this ``kind``."""
-    # A service that recovered here a while ago may be down again in another incident. It must not be called healthy.
+    # A service that recovered earlier in this incident may now be down in another incident. It is left out, so that
+    # this message does not call it healthy.
     failing_elsewhere = _failing_in_other_incidents(context)
     steps = {
         service: step
@@ -36,7 +42,8 @@ def _failing_in_other_incidents(context: PlanningContext) -> set[str]:
 def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:
     shown = set()
     for service, alert in context.tracked.alerts.items():
-        # The destination has not been told of these, but they help to understand the failure.
+        # Two kinds of service are shown even without news, because they help to understand the failure: the incident's
+        # cause, and the destination's own services that are down but not yet for long enough to page.
         is_own_and_pending = service in context.routings and alert.phase == "pending"
         if (is_own_and_pending or service == incident.cause) and not alert.muted_by:
             shown.add(service)
@@ -64,10 +71,11 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
 
 
 def _acknowledgement_here(context: PlanningContext, steps: Steps) -> AlertStatus | None:
-    """Return the alert that was acknowledged last, if all that this destination has to take are acknowledged."""
+    """Return the most recently acknowledged alert, or None while any of this destination's alerts is unacknowledged."""
     alerts = []
     for service, step in steps.items():
-        # A service that was only named, as the follower of another, needs no acknowledgement.
+        # The stage "named" is for a service that fails because a service that it needs is down. It has no page of its
+        # own, and so needs no acknowledgement.
         if step.told is None or step.told.stage in ("resolved", "named"):
             continue
         if step.told.stage != "acknowledged":
@@ -77,15 +85,17 @@ def _acknowledgement_here(context: PlanningContext, steps: Steps) -> AlertStatus
 
 
 def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) -> Incident:
-    """Return the incident with the services that end now, and the earlier ones that ended in the same way.
+    """Return the incident for a message that ends the destination's last open alerts.
 
-    A message says either that its services have recovered, or that they were closed without a recovery.
+    A message says either that its services have recovered, or that they were closed without a recovery. So it shows the
+    services that end now, and only those of the earlier ones that ended in the same way.
     """
     alerts = context.tracked.alerts
     parts = context.tracked.parts
     ended = [service for service in steps if service in alerts and alerts[service].phase == "ended"]
 
-    # All that the destination had heard of was a false alarm, and is no longer in the incident.
+    # Every service that the destination had heard of was taken out of the incident as a false alarm, raised while the
+    # central fivenines machine had lost its own network. So the incident is shown as last sent, but closed.
     last = context.record.last
     if last and not any(steps[service].told for service in ended):
         return close_incident(last.incident, context.at, CENTRE_CUT_OFF).incident

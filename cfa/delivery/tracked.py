@@ -14,12 +14,16 @@ from fivenines_core.wire.incident import AffectedService
 IsFailing = Callable[[Incident, str], bool]
 """A function that says whether the alert of a service in an incident fails at this moment."""
 Routings = dict[str, dict[str, Routing]]
-"""For each destination, the services whose alerts it is owed, and by which way."""
+"""For each destination, the services whose alerts it is owed, and why: by route, fallback or escalation."""
 
 
 @dataclass(slots=True)
 class TrackedIncident:
-    """An incident's latest version, with its ``alerts`` and ``parts`` by service."""
+    """An incident's latest version, and what each destination is owed and was told of it.
+
+    ``alerts`` and ``parts`` are both keyed by service. An alert is the status that decides which messages are due, such
+    as firing, muted or acknowledged. A part describes how the service fails, such as at which checks.
+    """
 
     incident: Incident
     alerts: dict[str, AlertStatus] = field(default_factory=dict)
@@ -40,6 +44,7 @@ class TrackedIncident:
         part = self.parts.get(service)
         if part is None:
             return ""
+        # A scope holds the failing address under the key "router".
         return " ".join((*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")))
 
 
@@ -50,12 +55,13 @@ class PlanningContext:
     tracked: TrackedIncident
     destination: str
     record: Record
+    """What the destination has been told of the incident so far."""
     routings: Mapping[str, Routing]
-    """The services whose alerts the destination is owed now, and by which way."""
+    """The services whose alerts the destination is owed now, and why: by route, fallback or escalation."""
     at: float
     """The time of day, for the message."""
     now: float
-    """The time on the clock for waiting, which does not follow a step of the time of day."""
+    """The time for measuring the waits for reminders and escalations. It does not jump when the system clock is set."""
 
     all_incidents: Mapping[str, TrackedIncident]
     is_failing: IsFailing

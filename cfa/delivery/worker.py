@@ -1,7 +1,8 @@
 """Send one destination's stored notifications, retrying each until the destination accepts it (shell).
 
-The notifications of one incident are sent in order. Waits are measured on the monotonic clock. In an active/standby
-pair, deliveries stop when this engine's *lease* ends, so only one engine sends.
+Each notification is a numbered *row* of the outbox table. The notifications of one incident are sent in order. Waits
+are measured on the monotonic clock (``now``), while the database stores times of day (``at``). In an active/standby
+pair, deliveries stop when this engine's *lease*, its time-limited right to send, ends. So only one engine sends.
 """
 
 import asyncio
@@ -122,7 +123,8 @@ class DestinationWorker:
         rows = {pending.number: pending.notification for pending in batch}
         signed = []
         for numbers, message in messages.items():
-            # A condensed message shows the state of its last row, so its link stands for that row.
+            # The pacer may condense several rows of an incident into one message. That message shows the state of the
+            # last row, so it gets the acknowledgement link of that row.
             last_row = replace(rows[numbers[-1]], at=message.at)
             signed.append(replace(message, link=self._outbox.sign(last_row).link))
         try:
@@ -136,7 +138,10 @@ class DestinationWorker:
             self._release(_incident_ids(batch))
 
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
-        """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
+        """Make one attempt, and return the destination's remark on a partial success, such as a rejected recipient.
+
+        Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code.
+        """
         now = self._outbox.clock()
         if len(notifications) > 1 and isinstance(self._destination, BatchingDestination):
             attempt = asyncio.ensure_future(self._destination.send_together(notifications, now))
@@ -200,7 +205,12 @@ class DestinationWorker:
         self._outbox.time_to_page.observe(name, incident.id, seconds, first=may_be_earliest)
 
     async def _record_failure(self, batch: Batch, keys: dict[int, str], failure: DeliveryFailed) -> None:
-        """Record an attempt that has failed in whole or in part. ``keys`` has the key of each row's message."""
+        """Record an attempt that has failed in whole or in part.
+
+        ``keys`` maps each row's number to the key (the identifier) of the message that carried the row. By those keys,
+        the ``failure`` says which messages were ``accepted``, and which recipients are ``left`` for each of the others.
+        For a message that it does not list, ``failure.only`` has the recipients that are left, or is empty if all are.
+        """
         accepted = tuple(pending for pending in batch if keys[pending.number] in failure.accepted)
         if accepted:
             await self._record_delivery(accepted, None)
@@ -221,7 +231,7 @@ class DestinationWorker:
     async def _schedule_retry(
         self, pending: PendingNotification, failure: DeliveryFailed, recipients: tuple[str, ...], at: float, now: float
     ) -> None:
-        """Schedule a row's next attempt. If it has reached some of its ``recipients``, only these are left."""
+        """Schedule a row's next attempt: to the ``recipients`` that it has yet to reach, or to all if that is empty."""
         attempts = pending.attempts + 1
         next_at = max(retry_at(attempts=attempts, now=now, jitter=self._outbox.jitter()), self._paused_until)
         self._outbox.waiting_times[pending.number] = WaitingTimes(pending.created_at, next_at)
@@ -286,7 +296,8 @@ class DestinationWorker:
                 deliveries.create_task(self._resend(notification, now))
 
     async def _resend(self, notification: Notification, now: float) -> None:
-        # Only the last event is repeated. Repeating a resolve before a trigger would wake somebody each time.
+        # A notification's events open, update or close the receiver's alert. Only the last event is repeated, because
+        # closing the alert and opening it again would wake somebody at each resend.
         repeated = replace(notification, events=notification.events[-1:])
         try:
             await self._send([repeated])

@@ -1,8 +1,11 @@
 """Define a service's alerts and the table of their states (pure).
 
-An *outage* alert is about a service that is down or fails often. A *chronic* alert is about a low failure rate that
-lasts. A *location* alert is about a minority of locations that cannot reach the service. A service has at most one
-alert of each kind, and one for each location. :mod:`cfa.detectors.checks.groups` turns alerts into incidents.
+An *outage* alert is about a service that is down, or that often fails (a *partial failure*). A *chronic* alert is about
+a low failure rate that lasts. A *location* alert is about a minority of locations that cannot reach the service. A
+service has at most one outage alert, one chronic alert, and one location alert for each location.
+
+The rules in the modules ``outage``, ``chronic`` and ``location`` create the alerts and fill their fields.
+:mod:`cfa.detectors.checks.groups` turns alerts into incidents.
 """
 
 from enum import StrEnum
@@ -23,7 +26,10 @@ from fivenines_core.wire.series import CutOff
 AlertKind = Literal["outage", "chronic", "location"]
 
 NO_ADDRESS = ""
-"""The address of results that name none: all results of a check with one address, or else its failed DNS lookups."""
+"""The placeholder for a result without an address.
+
+A check with a single address gives none in its results. For a check with several, only a failed DNS lookup has none.
+"""
 
 RECOVERED = "recovered"
 BLIP = "blip"
@@ -54,7 +60,11 @@ class AlertState(StrEnum):
 
 
 class Signal(StrEnum):
-    """An input of the state machine. RECOVERED means confirmed up, and for the alert's ``recovery_seconds``."""
+    """An input of the state machine.
+
+    DUE means that it is time to notify. UP ends only a pending alert. A firing alert needs RECOVERED, which means that
+    the service has been confirmed up for the alert's ``recovery_seconds``.
+    """
 
     DOWN = "down"
     UP = "up"
@@ -75,7 +85,7 @@ TRANSITIONS: MappingProxyType[tuple[AlertState, Signal], AlertState] = MappingPr
 
 
 class Failure(msgspec.Struct, frozen=True):
-    """One failed probe, which took ``seconds``. ``is_planned`` is false for a retry."""
+    """One failed probe, which took ``seconds``. ``is_planned`` is true for a scheduled probe, false for a retry."""
 
     target: TargetKey
     location: str
@@ -171,7 +181,7 @@ class Alert(msgspec.Struct, kw_only=True):
     kind: AlertKind
     started_at: Timestamp
     location: str = ""
-    """The location that cannot reach the service, if that is its kind."""
+    """For a location alert, the location that cannot reach the service. Empty for the other kinds."""
     severity: Severity = "page"
     state: AlertState = AlertState.HEALTHY
     reason: str = ""
@@ -179,36 +189,37 @@ class Alert(msgspec.Struct, kw_only=True):
     targets: list[TargetKey] = []
     """The targets that have failed and not yet recovered."""
     scope: Scope = {}
-    """The narrowest thing that holds these targets."""
+    """The narrowest description that covers all of ``targets``, such as one address, one check or the whole service."""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
     downtime: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
     is_failing: bool = True
-    """False while it only waits for its recovery to last."""
+    """False once the service works again, even if the alert stays open to see whether the recovery lasts."""
     recovered_at: Timestamp | None = None
-    """Set while its recovery is confirmed, but has yet to last."""
+    """When the service came up again. It is set once the recovery is confirmed, and cleared if the service fails."""
     partial_at: Timestamp = NEVER
     """The latest time at which the rule for partial failures was met."""
     down_span: Span | None = None
-    """The run of failures that makes it a total outage."""
+    """The start and end of the run of failures in which the service was down completely, if there is such a run."""
     unbroken_since: Timestamp | None = None
-    """It has failed since then without ten healthy seconds."""
+    """The start of the current stretch of failures. Ten healthy seconds end a stretch, and reset this to None."""
     down_seconds: float = 0.0
     """The length of that stretch of failures."""
     recovery_seconds: float = RECOVERY_SECONDS
-    """For how long the service must work before it ends."""
+    """For how long the service must work before the alert ends."""
     incident_id: str | None = None
+    """The incident that the alert belongs to, once grouping has put it into one."""
     returns: Returns | None = None
-    """Set for an outage that came back soon after it was resolved."""
+    """Set for an outage that came back soon after it was resolved. It counts each such new failure, or *return*."""
     has_fired: bool = False
     ended_at: Timestamp | None = None
     """The time from which the service was up again."""
     end_reason: str = ""
     note: str = ""
-    """A remark for the message."""
+    """A remark that the alert's rule adds to the incident's summary, such as that only one host of a location fails."""
     earlier: list[Span] = []
-    """The service's previous alerts in the same open incident."""
+    """The start and end of each of the service's previous alerts in the same open incident."""
     earlier_downtime: float = 0.0
-    """The seconds of downtime in those."""
+    """The seconds of downtime in the ``earlier`` alerts."""
 
     @property
     def key(self) -> str:
@@ -221,13 +232,17 @@ class Alert(msgspec.Struct, kw_only=True):
         return self.partial_at != NEVER
 
     def began_in(self, cut_off: CutOff) -> bool:
-        """Return whether it began with failures of a centre that was cut off. A chronic alert rests on many more."""
+        """Return whether the alert began with failures that mean nothing, because fivenines itself was offline.
+
+        ``cut_off`` is a period in which the central fivenines machine had lost its network. A chronic alert never
+        counts, because it rests on failures over a much longer time.
+        """
         if self.kind == "chronic":
             return False
         return any(cut_off.covers(host, self.started_at) for host in self.counts.failing_hosts)
 
     def stretches(self, at: float) -> tuple[Stretch, ...]:
-        """Return its downtime up to its recovery, or up to ``at``."""
+        """Return the alert's periods of downtime up to the service's recovery, or up to ``at`` if it still fails."""
         until = self.ended_at or self.recovered_at or at
         return self.downtime.stretches(whole_second(until))
 
@@ -254,7 +269,10 @@ class Alert(msgspec.Struct, kw_only=True):
             self.recovered_at = up_since
 
     def become_return(self) -> None:
-        """Put it under the flapping rule, so that it stays open until the service has worked for a long time."""
+        """Mark the alert as a return: a failure soon after a recovery, which is also called flapping.
+
+        The alert then stays open until the service has worked for at least ``RETURN_RECOVERY_SECONDS``.
+        """
         self.recovery_seconds = max(self.recovery_seconds, RETURN_RECOVERY_SECONDS)
         self.returns = Returns(self.unbroken_since or self.started_at)
         self._count_return()
@@ -264,7 +282,7 @@ class Alert(msgspec.Struct, kw_only=True):
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
 
     def continue_from(self, previous: "Alert") -> None:
-        """Take over from the service's previous alert in the same incident, whose cost includes both."""
+        """Add the downtime and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.earlier_downtime = previous.downtime_seconds(self.started_at)
         self.counts.planned_failures += previous.counts.planned_failures
@@ -278,17 +296,17 @@ class Alert(msgspec.Struct, kw_only=True):
             self.has_fired = True
 
     def fire(self, reason: str) -> None:
-        """Make it notify."""
+        """Move the alert to the firing state, in which it notifies."""
         self.reason = reason
         self.signal(Signal.DUE)
 
     def end(self, signal: Signal, up_since: float, reason: str) -> None:
-        """End it, because the service has been up since then."""
+        """End the alert, because the service has been up since ``up_since``."""
         self.signal(signal)
         self._record_end(up_since, reason)
 
     def close(self, reason: str, at: float) -> None:
-        """End it without a good result."""
+        """End the alert although no probe has shown that the service is up."""
         self.state = AlertState.HEALTHY
         self._record_end(at, reason)
 

@@ -1,7 +1,10 @@
-"""Follow which canary hosts and locations are reporting, because only the living vote (pure).
+"""Follow which canary hosts and locations are still reporting (pure).
+
+A canary host runs probes from a location, and reports the results to the collector. A host or location is *living* if
+it has reported recently. Only living ones have a vote on whether a service is down.
 
 Times are those at which the collector received a report. While nothing at all arrives, the collector or the whole
-machine is away, and that time counts against nobody.
+machine is away, and that time does not count as the silence of any host or location.
 """
 
 import msgspec
@@ -12,7 +15,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 GAP_SECONDS = 5.0
 """Canaries report every second, so a longer silence means that they or the collector were away."""
 RECONNECT_SECONDS = 15.0
-"""The time that a canary gets after a gap to report again, and to deliver its spool."""
+"""The time that a canary gets after a gap to report again, and to deliver its spool (its queue of unsent results)."""
 
 
 class Attendance(msgspec.Struct):
@@ -21,7 +24,7 @@ class Attendance(msgspec.Struct):
     reported_at: Timestamp = NEVER
     """The latest report of any host."""
     watched_since: Timestamp = NEVER
-    """The end of the latest gap in the whole feed."""
+    """The end of the latest gap in which no host at all reported."""
     hosts: dict[str, Timestamp] = {}
     locations: dict[str, Timestamp] = {}
     resumed_at: dict[str, Timestamp] = {}
@@ -31,7 +34,8 @@ class Attendance(msgspec.Struct):
         """Record that a host has reported."""
         gap = at - self.reported_at
         if gap > GAP_SECONDS and self.reported_at != NEVER:
-            # Nobody could report. Otherwise the first location to come back would find all others dead, and decide alone.
+            # Nobody could report, so every latest report is moved forward by the length of the gap. Otherwise the first
+            # location to come back would find that no other is living, and would decide alone.
             self.watched_since = at
             self.hosts = {name: seen_at + gap for name, seen_at in self.hosts.items()}
             self.locations = {name: seen_at + gap for name, seen_at in self.locations.items()}
@@ -42,7 +46,7 @@ class Attendance(msgspec.Struct):
         self.locations[location] = at
 
     def forget_silent(self) -> None:
-        """Forget those that are silent, such as replaced containers."""
+        """Forget the hosts and locations that are no longer living, such as replaced containers."""
         self.hosts = {name: at for name, at in self.hosts.items() if self.is_host_living(name)}
         self.locations = {name: at for name, at in self.locations.items() if self.is_living(name)}
         self.resumed_at = {name: at for name, at in self.resumed_at.items() if name in self.locations}
@@ -56,7 +60,7 @@ class Attendance(msgspec.Struct):
         return self.reported_at - self.hosts.get(host, NEVER) <= BLIND_SECONDS
 
     def unbroken_seconds(self, location: str, since: float = NEVER) -> float:
-        """Return for how long after ``since`` a location had reported without a gap at its latest report."""
+        """Return the length of a location's latest run of reports without a gap, counting only from ``since`` on."""
         unbroken_since = max(since, self.watched_since, self.resumed_at.get(location, NEVER))
         return self.locations.get(location, NEVER) - unbroken_since
 
@@ -65,5 +69,5 @@ class Attendance(msgspec.Struct):
         return self.unbroken_seconds(location) >= RECONNECT_SECONDS
 
     def is_reconnecting(self, at: float) -> bool:
-        """Return whether a gap in the feed has just ended, so that overdue results may still be on their way."""
+        """Return whether a gap in all reports has just ended, so that overdue results may still be on their way."""
         return 0 <= at - self.watched_since < RECONNECT_SECONDS

@@ -1,7 +1,11 @@
 """Decide when a low rate of failures that lasts gets a ticket or a page, and when that ends (pure).
 
-Only *isolated* failures count: those of a planned probe that no outage follows. The test is in
-:mod:`cfa.detectors.checks.rates`.
+Such a problem is called *chronic*. An example is a service that is never down, but fails one probe in 200 all day. Only
+*isolated* failures count: failures of a *planned* probe (a scheduled one, not a retry) that no outage follows. The
+statistical test is in :mod:`cfa.detectors.checks.rates`.
+
+``votes`` holds the service's recent results. A *target* is one check at one address, and each location that probes a
+target has a *vote* on whether it is down.
 """
 
 import msgspec
@@ -17,14 +21,18 @@ from fivenines_core.wire.incident import Severity
 
 
 class ChronicRule(msgspec.Struct, array_like=True):
-    """One service's chronic alert, if it has one. ``isolated`` is a failure that counts unless an outage follows it."""
+    """One service's chronic alert, if it has one, and the test that collects the evidence for it.
+
+    ``isolated`` is a recent failure that has not been counted yet. The service's monitor clears it if an outage
+    follows. Otherwise ``evaluate`` counts it.
+    """
 
     alert: Alert | None = None
     test: ChronicTest = msgspec.field(default_factory=ChronicTest)
     isolated: Failure | None = None
 
     def record_first_failure(self, votes: ServiceVotes, failure: Failure) -> None:
-        """Take a planned probe's failure that follows a success, unless it belongs to an outage that is over."""
+        """Keep a planned probe's failure that follows a success in ``isolated``, unless it is part of a past outage."""
         # The timeouts of an outage still arrive after the successes that ended it.
         is_of_outage = failure.example.at < votes.history.recorded_until or _follows_failure(votes, failure)
         if self.isolated is None and not is_of_outage:
@@ -52,7 +60,10 @@ class ChronicRule(msgspec.Struct, array_like=True):
         self.test = ChronicTest()
 
     def apply_burn_rates(self, votes: ServiceVotes, key: TargetKey) -> None:
-        """Open or escalate the alert if the service meets one of the optional burn-rate rules."""
+        """Open the alert, or raise it to a page, if the service meets one of the optional burn-rate rules.
+
+        A burn-rate rule is met when the service spends its error budget a given number of times too fast.
+        """
         if severity := votes.environment.burn_severity(votes.service.name):
             self._report(votes, severity, "burn_rate", key)
 
@@ -60,7 +71,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
         service = votes.service
         allowed_ratio = 1.0 - service.objective
         evidence = self.test.add_failure(failure.example.at, failure.location, allowed_ratio)
-        # The threshold is the number of probes that may pass, on average, between two false alarms.
+        # Without a real problem, the test's evidence reaches a threshold of N at most once in N probes on average. So
+        # the threshold is the number of probes for each false alarm that is allowed.
         probes_per_year = (service.probes_per_second or 1.0) * SECONDS_PER_YEAR
         threshold = probes_per_year / votes.environment.false_pages_per_year
         # A ticket opens on a few failures. It becomes a page only once many have given a better estimate of the rate.
@@ -83,6 +95,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
         alert = self.alert
         votes.add_target(alert, key)
         if not alert.has_fired:
+            # Count the failures that led to the alert as its downtime.
             votes.sample(alert, votes.recent_failures)
         # A ticket may become a page, but never the reverse.
         if not alert.has_fired or severity == "page":
@@ -91,9 +104,14 @@ class ChronicRule(msgspec.Struct, array_like=True):
 
 
 def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
-    """Return whether the planned probe before this one failed too, although later successes overtook both."""
+    """Return whether the target's previous planned probe failed too, so that this failure is not isolated.
+
+    A failure can seem to follow a success because results arrive out of order. If the probes of 12:00:00 and 12:00:01
+    both time out after 5 s, the success of 12:00:02 arrives before either failure.
+    """
     timing = votes.results.timing(failure.target.check)
     at = failure.example.at
+    # One and a half intervals reach back to the previous planned probe, but not to the one before it.
     since = at - min(1.5 * timing.interval_seconds, timing.timeout_seconds)
     return any(
         other.is_planned and other.target == failure.target and since <= other.example.at < at
@@ -102,15 +120,16 @@ def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
 
 
 def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> float:
-    """Return the time after which a failure would have become an outage, if it were one."""
+    """Return how long to wait for an outage to follow a failure, before the failure counts as isolated."""
     timing = votes.results.timing(failure.target.check)
     target = votes.results.get(failure.target)
     vote = target.votes.get(failure.location) if target else None
-    # No success has followed yet. Its next probe, or the other locations, may still agree with it.
+    # The location has had no success since the failure. Its next probe, or the other locations, may still confirm an
+    # outage, so wait for as long as its vote stays valid.
     if vote and vote.is_down:
         return timing.unknown_seconds
     seconds = min(votes.page_after(now), MIN_LOCATION_SECONDS)
-    # Another target is not up either, and its retry may be waiting for its timeout.
+    # Another target that failed recently is not up again. Its retry may take until its timeout to show an outage.
     if any(suspect.up_since is None for suspect in votes.suspects.values()):
         return max(seconds, 2 * timing.timeout_seconds + GRACE_SECONDS)
     return seconds
