@@ -1,4 +1,11 @@
-"""Keep what triage adds to one incident, and merge it into the view that people and delivery get (pure)."""
+"""Keep what triage adds to one incident, and merge it into the view that people and delivery get (pure).
+
+A detector opens and closes incidents. *Triage* is the next step: it applies acknowledgements and mutes (silences,
+maintenance windows and broader incidents), and decides whether a page is really due.
+
+An incident about checks has one *part* for each affected service, and triage keeps one *alert* for each part. Any other
+incident has a single alert, whose service is ``WHOLE_INCIDENT``.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -23,24 +30,28 @@ class ManualClose(msgspec.Struct, kw_only=True):
 
 
 class TriagedIncident(msgspec.Struct, kw_only=True):
-    """The triage state of one incident. Three fields are stored under their released names."""
+    """The triage state of one incident.
+
+    Three fields have a different ``name`` in snapshots, because earlier releases stored them under that name.
+    """
 
     incident: Incident
     """The detector's latest version, without anything that operators added."""
     alerts: list[AlertStatus] = []
-    """One for each of its parts, in their order, or one for the whole."""
+    """One alert for each part of the incident, in the same order, or a single alert if the incident has no parts."""
     paged_at: Timestamp | None = msgspec.field(default=None, name="told_at")
-    """The time of its latest page. The detector's own ``paged_at`` only says when it asked for one."""
+    """The time of the latest page. The detector's own ``paged_at`` only says when the detector asked for a page."""
     held_back_pages: list[Timestamp] = msgspec.field(default_factory=list, name="hushed")
-    """The times at which the detector asked for a page, and none was due."""
+    """The times at which the detector asked for a page and triage held it back. ``cfa.incidents.triage`` adds them."""
     entries: list[TimelineEntry] = []
     """The timeline entries added by triage."""
     manual_closes: list[ManualClose] = msgspec.field(default_factory=list, name="signatures")
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Self:
-        """Restore one from a decoded snapshot."""
+        """Restore the triage state from a decoded snapshot."""
         triaged = msgspec.convert(stored, cls)
+        # Older releases stored no alerts, but one status for the whole incident. The alerts are derived from that.
         is_from_older_release = not triaged.alerts
         if is_from_older_release:
             triaged.alerts = list(alerts_of(replace(triaged.incident, **status_of_whole_incident(stored))))
@@ -52,6 +63,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         """Take the detector's new version of the incident."""
         known = {alert.service: alert for alert in self.alerts}
         alerts = [_updated_alert(known.get(detected.service), detected, at) for detected in alerts_of(incident)]
+        # Each reopening adds an entry to ``earlier``. The outage that begins then has not paged yet.
         was_reopened = len(incident.earlier) != len(self.incident.earlier)
         if was_reopened:
             self.paged_at = None
@@ -59,14 +71,17 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         self.alerts = alerts
 
     def alerts_with_parts(self) -> list[tuple[AlertStatus, AffectedService | None]]:
-        """Return each alert with its service's part, or with None if it is the whole incident."""
+        """Return each alert with its service's part, or with None if the alert stands for the whole incident."""
         if self.incident.affected:
             return list(zip(self.alerts, self.incident.affected, strict=True))
         return [(alert, None) for alert in self.alerts]
 
     @property
     def muted_by(self) -> tuple[str, ...]:
-        """The mutes of the incident as a whole. It is muted only if all open alerts are, or at its end all alerts."""
+        """The ids of the mutes on the incident as a whole.
+
+        The incident is muted only if every open alert is muted. Once all alerts have ended, all of them must be muted.
+        """
         open_alerts = [alert for alert in self.alerts if alert.phase != "ended"]
         alerts = open_alerts or self.alerts
         if not all(alert.muted_by for alert in alerts):
@@ -76,7 +91,10 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     # --- The timeline ---
 
     def acknowledge(self, at: float, by: str, note: str | None, services: Sequence[str]) -> IncidentEvent:
-        """Acknowledge the alerts that fire now, of ``services`` or of all. One that is pending is not covered."""
+        """Acknowledge the firing alerts of ``services``, or all firing alerts if no service is given.
+
+        A pending alert, whose service has not been down for long enough to page, is not acknowledged.
+        """
         firing = [alert.service for alert in self.alerts if alert.phase == "firing"]
         covered = firing
         if services:
@@ -148,7 +166,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         )
 
     def _last_acknowledged_alert(self) -> AlertStatus | None:
-        """Return the alert whose acknowledgement stands for the incident, or None while one that fires has none."""
+        """Return the alert that was acknowledged last, or None while any firing, unmuted alert is unacknowledged."""
         firing = [alert for alert in self.alerts if alert.is_firing_unmuted]
         if not all(alert.is_acknowledged for alert in firing):
             return None
@@ -156,7 +174,10 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         return last_acknowledged(firing or self.alerts)
 
     def _related_services(self, incident: Incident) -> tuple[str, ...]:
-        """Return its related services, together with the failing causes that are in other incidents."""
+        """Return the incident's related services, and the causes of its alerts that still fail in other incidents.
+
+        A cause is a service that the alert's service depends on, and that had paged before the alert began.
+        """
         related = list(incident.related)
         for alert in self.alerts:
             for cause in alert.causes:
@@ -173,7 +194,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         )
 
     def _annotated(self, entry: TimelineEntry) -> TimelineEntry:
-        """Return one of the detector's entries with what only triage knows of it."""
+        """Return a detector's timeline entry, amended if triage held its page back or an operator made its close."""
         if entry.event == "paged" and entry.at in self.held_back_pages:
             return replace(entry, event="muted", note="a page was held back")
         if entry.event == "closed":
@@ -184,11 +205,15 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
 
 
 def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) -> AlertStatus:
-    """Return what triage knows of an alert, with the phase and the returns that the detector reports now."""
+    """Return triage's ``known`` alert, updated from the alert that the detector reports now.
+
+    The detector supplies the phase and ``returns``, which is how often the service failed again soon after recovering.
+    """
     if known is None:
         known = AlertStatus(service=detected.service, outage=detected.outage)
     elif known.outage != detected.outage:
-        # A new outage has no acknowledgement, mute or cause. The counts go on, because delivery compares with them.
+        # A new outage starts without an acknowledgement, mute or cause. ``pages`` and ``changes`` keep counting,
+        # because delivery finds out what is new by comparing them with the counts that it last sent.
         known = AlertStatus(service=known.service, outage=detected.outage, pages=known.pages, changes=known.changes)
     enters_phase = detected.phase != known.phase or known.changed_at == NEVER
     changed_at = at if enters_phase else known.changed_at

@@ -7,7 +7,12 @@ There may be thousands of services, so the work is done on NumPy arrays. A servi
 assigned by :class:`cfa.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed
 together as one service, the "store".
 
-Beside the budget in time, the API reports the two budgets in probes of :mod:`cfa.services.budget`.
+A service has up to three error budgets. The budget *in time* is the downtime that its objective allows in 30 days. The
+other two are *in probes* (see :mod:`cfa.services.budget`): the *full* budget is the failures allowed among 30 days of
+scheduled probes, and the *earned* budget is the failures allowed among the attempts made so far.
+
+Uptime comes from the *book*. It combines the engine's *record* of outages with the *ledger*, the collector's database
+of five-minute counts, which fills the gaps in the record.
 """
 
 import re
@@ -48,13 +53,16 @@ from fivenines_core.wire.api_status import WindowCounts
 
 RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
-"""One board computes the spent budget of at most this many services. All of thousands would take too long."""
+"""One board computes the spent budget in time of at most this many services, because thousands would take too long.
+
+The catalogue keeps the results from one board to the next, so that every service gets its turn.
+"""
 HOUR = 3_600
 _NUMBER = re.compile(r"[0-9]+")
 
 
 class _ProbeBudget(NamedTuple):
-    """One of a service's two budgets in probes: the fraction that is ``left``, and when it will be gone at this rate."""
+    """One of a service's two budgets in probes: the fraction that is ``left``, and when it is expected to run out."""
 
     left: float | None
     gone_at: float | None
@@ -63,8 +71,9 @@ class _ProbeBudget(NamedTuple):
 class ServiceBoard:
     """The state of all services at one time. It is a copy, and stays valid while the evaluator continues.
 
-    ``names`` and ``has_uptime`` are indexed by service number. ``counts[window, service]`` holds
-    the good and the bad count. ``order`` lists the numbers of the services to show, worst first.
+    ``names`` and ``has_uptime`` are indexed by service number. ``counts[window, service]`` holds the good and the bad
+    count in a rolling window, of which the ``LONGEST`` is 30 days. ``order`` lists the numbers of the services to show,
+    worst first.
     """
 
     def __init__(
@@ -85,7 +94,8 @@ class ServiceBoard:
         evaluator.statistics.windows.advance(at)
         catalogue.update(evaluator.statistics, evaluator.counted_tables)
         by_service = incidents_by_service(evaluator, catalogue, incidents)
-        self.names = list(catalogue.numbers)  # only now, because an incident may name a new service
+        # The names are copied last, because grouping the incidents may have added a service to the catalogue.
+        self.names = list(catalogue.numbers)
 
         counts = service_counts(evaluator, catalogue)
         self.counts = counts.shown
@@ -98,7 +108,7 @@ class ServiceBoard:
         self.order = self._sort_worst_first(catalogue)
 
     def _full_budgets(self, evaluator: Evaluator, catalogue: ServiceCatalogue) -> NDArray[np.float64]:
-        """Return the failed probes that each service's objective allows in 30 days; 0 without planned probes."""
+        """Return the failed probes that each service's objective allows in 30 days; 0 if none are scheduled."""
         services = [self._config.inventory.services.get(name) for name in self.names]
         configured = np.array([service.budget_failures if service else 0.0 for service in services])
         budgets = np.where(self._is_probed, configured, 0.0)
@@ -114,7 +124,10 @@ class ServiceBoard:
     # --- Uptime ---
 
     def _is_measured_in_time(self, number: int) -> bool:
-        """Return whether a service has an uptime: it has checks, or only request counters. A database has none."""
+        """Return whether a service has an uptime, which it does if it has checks or only request counters.
+
+        A probed database has no uptime, and neither has a service that is only a scheduled job.
+        """
         facts = self._states.facts[number]
         if self.names[number] == self._store_name:
             return False
@@ -123,7 +136,11 @@ class ServiceBoard:
         return facts.only_job is None and not self._is_probed[number]
 
     def uptime(self, number: int, seconds: float = BUDGET_SECONDS) -> Uptime:
-        """Return a service's figures of the last ``seconds``; unknown while a part of them has yet to be read."""
+        """Return a service's uptime figures of the last ``seconds``.
+
+        The figures are empty if the service has no uptime, or if they depend on the ledger and it has not been read
+        yet.
+        """
         if not self.has_uptime[number]:
             return Uptime()
         timeline = self.book.timeline(self.names[number])
@@ -134,11 +151,12 @@ class ServiceBoard:
         return timeline.uptime(start, end, objective=1.0 - float(self._allowed_failure_ratio[number]))
 
     def _was_probed_before_record(self, number: int, timeline: Timeline, start: float) -> bool:
-        """Return whether only the ledger knows some of a service's time since ``start``, as after an upgrade."""
+        """Return whether a service was probed after ``start`` but before the record began, as after an upgrade."""
         if not timeline.watched:
             return False
         first_hour = self._first_probed_at(number)
         recorded_from, _ = timeline.watched[0]
+        # Only the hour of the first probe is known, so probing is certain to have begun only by the end of that hour.
         return first_hour is not None and max(first_hour + HOUR, start) < recorded_from
 
     # --- The order ---
@@ -156,7 +174,7 @@ class ServiceBoard:
         return sorted(filter(self._states.is_listed, range(len(self.names))), key=rank)
 
     def _spent_probe_budgets(self) -> list[float]:
-        """Return the fraction of each service's budget in probes that is spent: of the full one, or else the earned."""
+        """Return the spent fraction of each service's full budget, or of its earned budget if it has no full one."""
         counts = self.counts[LONGEST]
         earned = np.maximum(self._allowed_failure_ratio * counts.sum(axis=1), 1e-12)
         budgets = np.where(self._budget_failures > 0, self._budget_failures, earned)
@@ -164,7 +182,7 @@ class ServiceBoard:
         return spent
 
     def _update_spent_budgets(self, catalogue: ServiceCatalogue) -> None:
-        """Compute the spent budgets in time that the catalogue lacks, and bring the oldest of the others up to date."""
+        """Update the catalogue's cache of spent budgets in time: first the missing entries, and then the oldest."""
         spent = catalogue.budget_spent
         with_failures = self.book.services_with_failures() & catalogue.numbers.keys()
         missing = [catalogue.numbers[name] for name in with_failures if catalogue.numbers[name] not in spent]
@@ -258,7 +276,7 @@ class ServiceBoard:
         return None
 
     def _requests_beside_checks(self, number: int) -> WindowCounts | None:
-        """Return the requests of the last 30 days, if the service's own figures are those of its checks."""
+        """Return the request counts of the last 30 days, for a service whose main figures come from its checks."""
         is_checked = self._states.facts[number].has_checks and self._is_probed[number]
         if is_checked and self._request_counts[LONGEST, number].any():
             return windows_view(self._request_counts[:, number])["30d"]
@@ -280,7 +298,7 @@ class ServiceBoard:
         )
 
     def _page_after(self, number: int) -> tuple[float | None, PageAfterReason | None]:
-        """Return the wait before a page and its reason; neither if the service has no checks."""
+        """Return how long a service must be down to page, and why; ``(None, None)`` if it has no checks."""
         if checks := self._states.facts[number].checks:
             return checks.page_after_seconds, checks.page_after_reason
         settings = self._config.inventory.services.get(self.names[number])
@@ -291,7 +309,7 @@ class ServiceBoard:
     # --- The budgets in probes ---
 
     def _watched_since(self, number: int) -> float | None:
-        """Return the hour of a service's first probe, or None once its 30 days are full."""
+        """Return the hour of a service's first probe, or None if it has none or has been probed for 30 days."""
         first_hour = self._first_probed_at(number)
         if first_hour is not None and self.at - first_hour < WINDOW_SECONDS[LONGEST] - HOUR:
             return first_hour
@@ -309,7 +327,7 @@ class ServiceBoard:
         return _ProbeBudget(left, None if seconds is None else self.at + seconds)
 
     def _full_budget(self, number: int) -> _ProbeBudget | None:
-        """Return None for a service without planned probes."""
+        """Return the state of a service's full budget, or None if the service has no scheduled probes."""
         budget_failures = float(self._budget_failures[number])
         if not budget_failures:
             return None

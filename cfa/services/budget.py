@@ -1,8 +1,15 @@
 """Compute how much of a service's error budget is left, and when it will be spent (pure).
 
-There are two denominators. The *full* budget is the failures that the objective allows in 30 days of planned probes;
-people see it only where there is no uptime, as for the store. The *earned* budget is the failures that it allows among
-the attempts made so far. It stands in for the full one if a service has no planned probes.
+The budget is a number of failures, and there are two ways to size it. Take an objective of 99.9% and a probe a minute:
+
+The *full* budget is the failures allowed among all the probes that are scheduled for 30 days: 43.2 of 43,200. People
+see it only for a service without an uptime figure, such as a DynamoDB store.
+
+The *earned* budget is the failures allowed among the attempts made so far: 1.44 of 1,440 after the first day. It stands
+in for the full budget if a service has no scheduled probes.
+
+A *burn rate* is the current failure ratio divided by the allowed ratio. At a rate of 1 the budget lasts exactly 30
+days.
 """
 
 from collections.abc import Sequence
@@ -12,7 +19,10 @@ from fivenines_core.model.inventory import BUDGET_SECONDS
 
 
 def observed_rate(probes: Sequence[int], step_seconds: int) -> float:
-    """Return the probes per second, from their numbers by step. Probing began within the first step that has any."""
+    """Return the probes per second, given the number of probes in each consecutive step of ``step_seconds``.
+
+    The first step that has probes is left out, because probing may have begun partway through it.
+    """
     since_first_probe = list(dropwhile(lambda count: count == 0, probes))
     whole_steps = since_first_probe[1:]
     return sum(whole_steps) / (len(whole_steps) * step_seconds) if whole_steps else 0.0
@@ -26,7 +36,9 @@ def full_budget_remaining(bad: int, budget_failures: float) -> float:
 def full_budget_seconds(left: float | None, rate: float | None, *, is_window_full: bool) -> float | None:
     """Return the seconds until the full budget is spent at the burn ``rate``, or None if it will not be.
 
-    Once the 30-day window is full, old failures are assumed to drop out of it at their average rate.
+    ``left`` is the fraction of the budget that remains. Once the 30-day window is full, old failures are assumed to
+    drop out of it at their average rate. That rate equals the fraction spent: failures that took half of the budget in
+    30 days had a burn rate of 0.5.
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
@@ -45,7 +57,9 @@ def earned_budget_seconds(left: float | None, rate: float | None, hours: float) 
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
     window_seconds = hours * 3600
+    # ``hours`` is only an estimate from the traffic, so a window that is nearly full counts as full.
     is_window_full = window_seconds >= 0.99 * BUDGET_SECONDS
-    # The budget comes back as old failures drop out, or else as new attempts earn it, which is a burn rate of 1.
+    # In a full window, the budget is refilled as old failures drop out; their average burn rate is ``1 - left``. Until
+    # then, new attempts add to the budget, just fast enough to make up for a burn rate of 1.
     refill_rate = 1 - left if is_window_full else 1
     return min(BUDGET_SECONDS, window_seconds * left / (rate - refill_rate))

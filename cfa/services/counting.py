@@ -1,7 +1,8 @@
-"""Decide which of the ledger's counts are good and bad requests, for reports, trends and data frames (pure).
+"""Decide which stored counts are good and which are bad requests, for reports, trends and data frames (pure).
 
-A *source* is who counted (canaries, customers or servers) and in what unit (attempts, or calls with their retries).
-Counts from different sources are never added.
+The counts are ``Totals`` from the collector's database. Each row of totals has a *key* that says what was counted and
+by whom. The key's ``vantage`` is who counted: canaries (the processes that probe), customers or servers.
+``totals.keys`` lists the distinct keys, and ``totals.key`` holds each row's index into that list.
 """
 
 import numpy as np
@@ -17,7 +18,12 @@ PROCESSED: frozenset[Outcome] = frozenset(
 
 
 def is_counted(key: TotalKey) -> bool:
-    """Return False for untrusted and excluded counts, a canary's retries, and a storage node's second count."""
+    """Return whether the counts under this key belong in the figures.
+
+    Four kinds do not: counts of a host that declared itself unfit to measure (``recused``), counts that an operator
+    excluded, requests that a storage node counted a second time (``at_node``), and the retries with which a canary
+    confirms a failure (``CONFIRM``).
+    """
     return not (key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM)
 
 
@@ -27,11 +33,12 @@ def bad_outcomes(vantage: str) -> frozenset[Outcome]:
 
 
 def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
-    """Return the good and the bad requests of each row."""
+    """Return the number of good and of bad requests in each row of ``totals``."""
     is_key_of_server = np.array([key.vantage is Vantage.SERVER for key in totals.keys], dtype=np.bool_)
     bad = np.zeros(len(totals.key), dtype=np.int64)
     for outcome in BAD:
         counts = totals.counts[OUTCOMES.index(outcome)]
+        # A request without an answer, such as a timeout, is no failure in the rows that servers counted.
         if outcome not in bad_outcomes(Vantage.SERVER) and is_key_of_server.any():
             counts = np.where(is_key_of_server[totals.key], 0, counts)
         bad += counts

@@ -1,7 +1,13 @@
 """Build the detail view of one service: recent probe results, and availability by check, zone and address (pure).
 
-The view also lists the service's components that report request counters. A component's ``vantage`` is the source of
-its counts: ``canary``, ``server`` or ``customer``. A service is identified by its ``number`` in the catalogue.
+A *component* is a piece of the service with counts of its own, either from probes or from request counters. Its
+``vantage`` says who counted: ``canary``, ``server`` or ``customer``.
+
+A service is identified by its ``number`` in the catalogue, which also maps the evaluator's indexes to services. A
+*scope* (or ``node``) is something whose probes are counted, such as a zone or an endpoint; the ``cube`` lists all
+scopes. A *path* is the host, endpoint, table and so on that a probe used, and counts towards several scopes. A *cell*
+of the status matrix is an endpoint and operation, probed from one zone. A *subject* is one table's request counters, as
+counted by servers or by customers.
 """
 
 from collections import defaultdict
@@ -33,7 +39,7 @@ from fivenines_core.wire.api_status import Cell
 
 MAX_LISTED_BLIPS = 20
 RESULTS = ("unknown", "ok", "failing")
-"""The states of a check at one location. Among its addresses, the later state wins."""
+"""The states of a check at one location. If its addresses differ, the state that comes later here is shown."""
 
 
 def service_detail(
@@ -45,7 +51,11 @@ def service_detail(
     *,
     blips: Sequence[Incident] = (),
 ) -> ServiceDetail:
-    """Return the body of ``GET /v1/services/NAME``, with at most ``limit`` counted components: the worst."""
+    """Return the body of ``GET /v1/services/NAME``.
+
+    Of the components with request counters, only the worst ``limit`` are listed. ``blips`` are the service's outages
+    that ended too soon to page.
+    """
     row = board.row(number)
     cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     matrix = evaluator.statistics.matrix.view(board.at, 1 - row.objective, cells)
@@ -100,6 +110,7 @@ def _latest_results(evaluator: Evaluator, service: str, at: float) -> dict[str, 
     if evaluator.checks.status(service, at) is None:
         return latest
     results = evaluator.checks.monitor(service).results
+    # A target is one address of one check, and a vote is one location's latest view of that target.
     for key, target in results.targets():
         for location, vote in target.votes.items():
             if at - vote.last_at > results.timing(key.check).unknown_seconds:
@@ -138,6 +149,7 @@ def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) 
     """Return the scopes that the service's probes count towards, except those shared with another service."""
     cube = evaluator.statistics.cube
     is_own_path = np.array(catalogue.of_path) == number
+    # ``membership`` has a row for each path, which lists the path's scopes and is padded with NO_NODE.
     scopes_by_path = cube.membership[: len(is_own_path)]
     of_own_paths = np.unique(scopes_by_path[is_own_path])
     is_shared = np.isin(of_own_paths, scopes_by_path[~is_own_path])
@@ -148,6 +160,7 @@ def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) 
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
     """Yield the service's own probed endpoints, addresses, tables and zones."""
     is_store = catalogue.numbers.get(catalogue.store) == number
+    # The store is the catch-all service for database tables. For a check, a "router" is the address that was probed.
     shown_kinds = ("endpoint", "router", "table", "zone" if is_store else "zone_service")
     for scope_number in _own_scopes(evaluator, catalogue, number):
         node = evaluator.statistics.cube.nodes[scope_number]
@@ -155,18 +168,21 @@ def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number
         if kind not in shown_kinds:
             continue
         scope = {key: value for key, value in scope_of(node).items() if key != "service"}
+        # ``sums`` is indexed by [window, scope, side, kind of count]. The two sides, reads and writes, are added up.
         by_window_and_side = evaluator.statistics.windows.sums[:, scope_number, :, GOOD_AND_BAD]
+        # The snapshot of an earlier release may hold negative counts.
         counts = np.maximum(by_window_and_side.sum(axis=1), 0)
         yield ServiceComponent(scope=scope, vantage="canary", windows=windows_view(counts))
 
 
 def _counted_components(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[ServiceComponent]:
-    """Yield the components that have request counters, once for each source of counts; with a limit, the worst."""
+    """Yield a component for each subject. With a ``limit``, only that many are yielded: those with most failures."""
     if evaluator.counters is None:
         return
     table_index = evaluator.counters.counter_set.table_index
     counts = subject_counts(evaluator.counters.counter_set)
-    # The worst have the most failures in the shortest window, then in the next. lexsort takes its last key first.
+    # ``counts`` is indexed by [window, subject, good or bad], shortest window first. Subjects are ranked by their
+    # failures in the shortest window, and ties by the next. lexsort sorts by its last row first, hence the flip.
     failures_by_window = counts[:, subjects, BAD]
     worst_first = np.lexsort(-np.flip(failures_by_window, axis=0))
     shown = [subjects[index] for index in worst_first[:limit].tolist()]

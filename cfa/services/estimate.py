@@ -1,7 +1,15 @@
-"""Derive watched time and failed shares from the ledger's five-minute counts (pure).
+"""Derive from five-minute counts when each service was watched, and what share of each interval failed (pure).
 
-That is the measure for a service with only request counters. For checks it is an estimate, where no outages were
-recorded: each check's failed share at the quorum of the locations that have results, and then the worst check.
+The counts are ``Totals`` from the ledger, the collector's database. Each row of totals has a *key* that says what was
+counted and by whom: ``totals.key`` holds each row's index into ``totals.keys``. A *share* is the fraction of an
+interval's probes or requests that failed.
+
+For a service that has only request counters, these shares are its downtime. For a service with checks, the alarm engine
+records outages to the second, and the shares are only an estimate for the *unrecorded* times, such as when the engine
+was not running. The estimate takes each check's share that enough locations saw, and then the worst check.
+
+Totals are read in two passes. Totals by table show when services were watched and when any check failed; for a check,
+the "table" is its service. The larger totals by check are then needed only for the times with failures.
 """
 
 from collections import defaultdict
@@ -24,12 +32,16 @@ from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 CHECKS = 0
-"""The source of the counts of checks. A source is an index into ``SOURCES``, whose others are request counters."""
+"""A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
 TABLE_PROBES = -1
-"""The source of the counts of canaries that probe DynamoDB tables. ``SOURCES`` does not tell them from checks."""
+"""An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
 
 Unexplained = Callable[[str, Stretch, float], float]
-"""A function like :meth:`cfa.services.book.UptimeBook.unexplained_share`."""
+"""A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
+
+Its arguments are the service, the time with its counted share, and the seconds between two probes. See
+:meth:`cfa.services.book.UptimeBook.unexplained_share`.
+"""
 
 
 class _Series(NamedTuple):
@@ -41,7 +53,11 @@ class _Series(NamedTuple):
 
 @dataclass(slots=True)
 class SourceCounts:
-    """The counts of one service from one source. Its failures are read in ``chunks``, and joined when they are needed."""
+    """The watched times and the failures of one service from one source.
+
+    Each read appends its failures to ``chunks``. An array of failures has a column for each failed interval, with the
+    interval's start in row ``START`` and its share in row ``SHARE``.
+    """
 
     watched: list[Span] = field(default_factory=list)
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
@@ -57,7 +73,7 @@ class SourceCounts:
         return self.chunks[0]
 
     def keep(self, start: float, end: float) -> None:
-        """Forget all other intervals."""
+        """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
         starts = self.failures[START]
         self.chunks = [self.failures[:, (start <= starts) & (starts < end)]]
@@ -77,7 +93,7 @@ class LedgerShares:
         return sources[source]
 
     def merge(self, other: "LedgerShares") -> None:
-        """Add what was read of other times."""
+        """Add the watched times and failures of ``other``, which was read for a different period."""
         for service, sources in other.services.items():
             for source, counts in sources.items():
                 own = self._counts(service, source)
@@ -86,7 +102,7 @@ class LedgerShares:
                     insert(own.watched, start, end)
 
     def keep(self, start: float, end: float) -> None:
-        """Forget all other intervals."""
+        """Forget everything outside ``[start, end)``."""
         for sources in self.services.values():
             for counts in sources.values():
                 counts.keep(start, end)
@@ -103,7 +119,8 @@ class LedgerShares:
         if not all_series:
             return []
 
-        # The grids have a row for each series and a column for each interval. The other keys go to a last, unused row.
+        # The grids have a row for each series and a column for each interval.
+        # Keys that belong to no series are summed in an extra last row, which is then ignored.
         row_of_series = {series: row for row, series in enumerate(all_series)}
         unused_row = len(all_series)
         row_of_keys = np.array([row_of_series[series] if series else unused_row for series in series_of_keys])
@@ -111,12 +128,14 @@ class LedgerShares:
         columns = (totals.start - starts[0]) // INTERVAL_SECONDS
         good, bad = count_grids(totals, row_of_keys[totals.key], columns, height=unused_row + 1)
 
+        # A series was watched in every interval in which it has counts.
         has_data = (good + bad > 0)[:unused_row]
         is_of_checks = np.array([series.source == CHECKS for series in all_series])
         has_data[is_of_checks] &= _are_inside(starts, unrecorded)
         for row, first, stop in _runs_of_true(has_data):
             self._add_watched(all_series[row], int(starts[first]), int(starts[stop - 1]) + INTERVAL_SECONDS)
 
+        # The shares of checks depend on the locations, so they are left to add_checks. All others are stored now.
         failing_checks = []
         has_failed = has_data & (bad[:unused_row] > 0)
         for row in np.flatnonzero(has_failed.any(axis=1)).tolist():
@@ -130,12 +149,17 @@ class LedgerShares:
         return failing_checks
 
     def _add_watched(self, series: _Series, start: int, end: int) -> None:
-        # An hourly check has counts in only one interval of twelve, but it watches the whole hour.
+        # The time is widened to whole steps: an hourly check has counts in only one interval of twelve, but it watches
+        # the whole hour.
         step = self._step(series.service) if series.source == CHECKS else INTERVAL_SECONDS
         insert(self._counts(series.service, series.source).watched, start // step * step, ceil(end / step) * step)
 
     def _series_of(self, key: TotalKey, *, with_checks: bool) -> _Series | None:
-        """Return the series that a key's counts belong to, or None if they do not count for uptime."""
+        """Return the series that a key's counts belong to, or None if they do not count for uptime.
+
+        Counts are left out if their host was unfit to measure (``recused``), or if they are a storage node's second
+        count of the same requests (``at_node``).
+        """
         service = self._service_of(key)
         source = (key.vantage, key.level)
         if not service or key.recused or key.at_node or source not in SOURCES:
@@ -150,7 +174,10 @@ class LedgerShares:
         return self._inventory.renames.name(service_of_key(key) or "")
 
     def _step(self, service: str, check: str | None = None) -> int:
-        """Return the time in which each location has a result of a check, or of any: a whole number of intervals."""
+        """Return the seconds between two results of a check, rounded up to whole five-minute intervals.
+
+        Without ``check``, the service's most frequent check is used.
+        """
         settings = self._inventory.services.get(service)
         if settings is None:
             return INTERVAL_SECONDS
@@ -160,7 +187,10 @@ class LedgerShares:
     # --- Totals by check: the estimated failures of checks ---
 
     def add_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
-        """Estimate the shares of these services from totals by check, as far as the record leaves them ``unexplained``."""
+        """Estimate the failed shares of these services from totals by check.
+
+        ``unexplained`` takes off the failures that recorded outages already account for.
+        """
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
             service = self._service_of(key)
@@ -181,6 +211,7 @@ class LedgerShares:
         if settings := self._inventory.services.get(service):
             quorum = settings.quorum
             if check in settings.checks:
+                # Each of the check's addresses is probed once in every ``interval_seconds``.
                 probe_seconds = settings.checks[check].interval_seconds / settings.checks[check].address_count
 
         failures = []
@@ -193,7 +224,7 @@ class LedgerShares:
 
 
 def _is_of_check(key: TotalKey) -> bool:
-    """Return whether checks made these counts. A service's request counters have the same operation."""
+    """Return whether checks made these counts. The operation alone does not tell, as request counters use it too."""
     return key.vantage is Vantage.CANARY and is_check(key.operation)
 
 

@@ -1,4 +1,9 @@
-"""Turn the collectors' stored counts into a service's history graph, and its incidents into time spans (pure)."""
+"""Turn the collectors' stored counts into a service's history graph, and its incidents into time spans (pure).
+
+A graph is divided into *steps* of equal length; ``starts`` is the range of their start times. The counts come from the
+ledger, the collectors' database, which sums them in five-minute intervals. A ``Point`` is one service's counts in one
+step from one *source*, such as canary probes or the request counters of servers.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -19,13 +24,13 @@ from fivenines_core.wire.service_points import Point
 RANGES = {"1h": (300, 12), "1d": (900, 96), "30d": (21_600, 120), "90d": (86_400, 90)}
 """Each range's step in seconds, and its number of steps."""
 FINE_STEPS = (10, 30)
-"""The steps for the last hour, whose probe counts the alarm engine holds in memory."""
+"""The step lengths in seconds that are possible within the last hour, whose probe counts the engine has in memory."""
 FINE_SECONDS = 3_600
 LEDGER_STEPS = (INTERVAL_SECONDS, 900, 3_600, 21_600, 86_400)
 MAX_STEPS = 120
 MAX_SPAN_SECONDS = MAX_STEPS * LEDGER_STEPS[-1]
 CANARIES = 0
-"""The index of canary probes in ``SOURCES``."""
+"""The source number of canary probes. Sources are numbered from the most to the least preferred."""
 OUTCOMES = 2
 """The length of a point's counts: good and bad."""
 
@@ -38,7 +43,10 @@ def step_starts(name: str, at: float) -> range:
 
 
 def steps_between(start: float, end: float, at: float, *, is_probed: bool) -> range:
-    """Return the start times of the shortest steps that cover ``start`` to ``end``, as of ``at``."""
+    """Return the start times of steps that cover ``start`` to ``end``, as short as ``MAX_STEPS`` allows.
+
+    ``at`` is the present. Steps under five minutes exist only for a probed service, and only within the last hour.
+    """
     is_in_memory = is_probed and start >= at - FINE_SECONDS
     choices = (*FINE_STEPS, *LEDGER_STEPS) if is_in_memory else LEDGER_STEPS
     long_enough = [step for step in choices if end - start <= MAX_STEPS * step]
@@ -65,7 +73,8 @@ def build_graph(
 ) -> Graph:
     """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts.
 
-    Only one source of counts is used: canary probes if there are any, otherwise request counters.
+    Only one source of counts is used: canary probes if there are any, otherwise request counters. ``slow_ms`` is the
+    service's limit for a slow response, on which the bounds of its latency buckets depend.
     """
     source = min((point.source for point in outcomes), default=None)
     counts = _sum_by_step(starts, outcomes, source, OUTCOMES).tolist()
@@ -142,7 +151,10 @@ def _quantiles(histograms: Counts, fraction: float, slow_ms: float | None) -> li
 
 
 def sum_by_location(cells: Iterable[Point]) -> list[LocationCounts]:
-    """Return the good and bad probes of each check from each location, over all steps."""
+    """Return the good and bad probes of each check from each location, over all steps.
+
+    In these points, the field ``service`` holds the name of the check.
+    """
     sums: dict[tuple[str, str], Counts] = defaultdict(lambda: np.zeros(OUTCOMES, np.int64))
     for point in cells:
         sums[point.location, point.service] += point.counts
@@ -155,8 +167,8 @@ def sum_by_location(cells: Iterable[Point]) -> list[LocationCounts]:
 def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -> list[IncidentSpan]:
     """Return the outages of a service that overlap the steps, oldest first. A reopened incident has several.
 
-    In a grouped incident each service has its own times. One that was never down for its own ``page_after`` gets the
-    severity ``watch``.
+    An incident that groups several services has a *part* for each, with that service's own times. If the service was
+    never down for long enough to page (``was_due`` is false), its outages get the lowest severity, ``watch``.
     """
     spans = []
     for incident in incidents:

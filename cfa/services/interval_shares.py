@@ -1,4 +1,9 @@
-"""Hold a service's downtime where it is known only as the failed share of each five-minute interval (pure)."""
+"""Hold a service's downtime where it is known only as the failed share of each five-minute interval (pure).
+
+A *share* is the fraction of an interval's probes or requests that failed. The failures are taken to be spread evenly
+over the interval, so a share of 0.1 is 30 seconds of downtime. A ``Span`` is a start and an end time, and a ``Stretch``
+is a span with a share.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
@@ -11,7 +16,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Floats = NDArray[np.float64]
 Failures = NDArray[np.float64]
-"""The intervals with failures, one in each column. Row ``START`` has their starts, and ``SHARE`` their failed shares."""
+"""The failed intervals, one in each column. Row ``START`` has their starts, and ``SHARE`` their failed shares."""
 START = 0
 SHARE = 1
 NO_FAILURES: Failures = np.zeros((2, 0))
@@ -19,20 +24,21 @@ NO_FAILURES: Failures = np.zeros((2, 0))
 
 @dataclass(frozen=True, slots=True)
 class IntervalShares:
-    """The times in which a service has counts, and its ``failures`` in order. They are spread evenly over each interval."""
+    """The times in which a service has counts (``watched``), and its failed intervals in order of time."""
 
     watched: Sequence[Span] = ()
     failures: Failures = field(default_factory=lambda: NO_FAILURES)
     is_estimate: bool = False
-    """True for the counts of checks, which only stand in for a record of outages."""
+    """True if the shares come from checks, whose outages are normally recorded to the second. Uptime reports this."""
 
     def seconds_in(self, spans: Iterable[Span]) -> float:
-        """Return the downtime in these times."""
+        """Return the seconds of downtime within ``spans``."""
         if not self.failures.size:
             return 0.0
         seen = intersect(spans, self.watched)
         if not seen:
             return 0.0
+        # ``edges`` has a row for each span, with its start and its end.
         edges = np.array(seen)
         failures = self._touching(edges.min(), edges.max())
         if not failures.size:
@@ -41,7 +47,7 @@ class IntervalShares:
         return float(np.diff(_downtime_until(edges, failures)).sum())
 
     def stretches(self, spans: Iterable[Span]) -> list[Stretch]:
-        """Return the failed intervals' parts in these times."""
+        """Return the failed intervals as stretches, cut to the watched time within ``spans``."""
         stretches = []
         for since, until in intersect(spans, self.watched):
             for start, share in self._touching(since, until).T.tolist():
@@ -49,7 +55,11 @@ class IntervalShares:
         return stretches
 
     def outside(self, planned: Sequence[Span]) -> "IntervalShares":
-        """Return the shares of the unplanned time. An interval's failures are put down to its planned part first."""
+        """Return the shares of the time outside the ``planned`` maintenance.
+
+        An interval's failures are blamed on the maintenance first. If 120 of its 300 seconds were maintenance and 150
+        seconds failed, then 30 of the other 180 seconds failed, which is a share of 1/6.
+        """
         failures = self.failures.copy()
         # Only an interval in which planned work begins or ends has both kinds of time.
         mixed_intervals = np.ravel(planned) // INTERVAL_SECONDS * INTERVAL_SECONDS
@@ -57,13 +67,13 @@ class IntervalShares:
             start, share = failures[:, column]
             seen = clip(self.watched, start, start + INTERVAL_SECONDS)
             unplanned_seconds = length(subtract(seen, planned))
-            # All of the time that worked is credited to the unplanned part. Only what that leaves has failed there.
+            # The good seconds are all placed outside the maintenance. Any unplanned time beyond them has failed.
             good_seconds = (1.0 - share) * length(seen)
             failures[SHARE, column] = max(0.0, 1.0 - good_seconds / unplanned_seconds) if unplanned_seconds else 0.0
         return IntervalShares(subtract(self.watched, planned), failures[:, failures[SHARE] > 0], self.is_estimate)
 
     def _touching(self, start: float, end: float) -> Failures:
-        """Return the failed intervals that overlap a time."""
+        """Return the failed intervals that overlap the time from ``start`` to ``end``."""
         starts = self.failures[START]
         first = starts.searchsorted(start - INTERVAL_SECONDS, "right")
         return self.failures[:, first : starts.searchsorted(end)]
@@ -73,6 +83,8 @@ def _downtime_until(times: Floats, failures: Failures) -> Floats:
     """Return, for each of these times, the downtime that the ``failures`` have caused up to it."""
     starts = failures[START]
     shares = failures[SHARE]
+    # For each time, find the latest failed interval that has begun. Add up the downtime to the end of that interval,
+    # and then take off the part of the interval that lies after the time.
     latest = np.maximum(np.searchsorted(starts, times, side="right") - 1, 0)
     with_whole_latest = np.cumsum(shares)[latest] * INTERVAL_SECONDS
     seconds_still_to_come = INTERVAL_SECONDS - np.clip(times - starts[latest], 0, INTERVAL_SECONDS)

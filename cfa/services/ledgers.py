@@ -1,4 +1,7 @@
-"""The ledger as uptime and reports read it, and several ledgers as one (shell)."""
+"""Define how uptime and reports read a ledger, and combine several ledgers into one (shell).
+
+A *ledger* is a collector's database of probe and request counts, summed in five-minute intervals.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -20,11 +23,14 @@ class LedgerSource(Protocol):
         ...
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Return the planned probes in ``[start, end)`` that were not made. Raises ``FeedUnavailable``."""
+        """Return the probes that were due in ``[start, end)`` but not made. Raises ``FeedUnavailable``."""
         ...
 
     async def excluded_times(self) -> list[LedgerExclusion]:
-        """Return the exclusions, undone ones included. Raises ``FeedUnavailable``."""
+        """Return the exclusions: the times that operators have taken out of the figures, as for maintenance.
+
+        Exclusions that were later undone are returned too. Raises ``FeedUnavailable``.
+        """
         ...
 
 

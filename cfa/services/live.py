@@ -1,4 +1,10 @@
-"""Keep the running engine's uptime book up to date with maintenance and the ledgers, whenever it is asked for (shell)."""
+"""Keep the data behind the running engine's uptime figures up to date, whenever they are asked for (shell).
+
+The figures come from an ``UptimeBook``, which combines three things. The *record* is the outages that the engine has
+recorded to the second. Maintenance windows come from the *journal*, the stored list of operators' actions. The
+*ledgers* are the collectors' databases of five-minute counts, and also hold *exclusions*, the times that operators took
+out of the figures. From the counts come the *shares*: the fraction that failed in each five minutes.
+"""
 
 import asyncio
 import logging
@@ -31,7 +37,7 @@ logger = logging.getLogger("cfa.api")
 REFRESH_SECONDS = 5.0
 """The ledger's exclusions are read at most this often."""
 COUNTS_REFRESH_SECONDS = 30.0
-"""Its counts are read at most this often, unless the exclusions have changed."""
+"""The ledger's counts are read at most this often, unless their ``_Basis`` has changed."""
 WAIT_SECONDS = 1.0
 """A request waits at most this long for a read. After that it gets the figures of the read before."""
 UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
@@ -39,10 +45,11 @@ UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
 
 
 class _Basis(NamedTuple):
-    """What the counts that were read depend on. If it changes, all are read again."""
+    """The conditions under which the ledger's counts were read. If they change, all counts are read again."""
 
     exclusions: list[LedgerExclusion]
     has_counted_services: bool
+    """True if any service has request counters but no checks, so that all of its uptime comes from the ledger."""
 
 
 class LiveUptime:
@@ -63,13 +70,13 @@ class LiveUptime:
         self._task: asyncio.Task[None] | None = None
 
     def book(self) -> UptimeBook:
-        """Return the last 90 days as of now, and as of the last :meth:`refresh`."""
+        """Return the book of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
         at = max(self._engine.now(), self._engine.evaluator.at)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
         return UptimeBook(self._engine.config.inventory, record, at, self._exclusions, self._shares)
 
     async def record(self, since: float) -> UptimeRecord:
-        """Return a copy of the record from any time on, for a report."""
+        """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
         await self._read_journal()
         is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
         stored = () if is_in_memory else await self._store.run(self._store.outages, since)
@@ -82,7 +89,7 @@ class LiveUptime:
         return UptimeRecord.of(self._engine.evaluator, since, windows)
 
     async def refresh(self) -> None:
-        """Read new maintenance, and wait briefly for a read of the ledgers that is due."""
+        """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""
         await self._read_journal()
         is_due = time.monotonic() - self._refreshed_at >= REFRESH_SECONDS
         is_reading = self._task is not None and not self._task.done()
@@ -99,9 +106,10 @@ class LiveUptime:
             await asyncio.wait({self._task})
 
     async def _read_journal(self) -> None:
+        """Add the operators' latest actions to the maintenance log. ``applied`` is the number of the last one seen."""
         if self.maintenance.applied != self._engine.evaluator.triage.applied:
             journal = await self._store.run(self._store.actions_after, self.maintenance.applied)
-            # Another request may have read some of them meanwhile.
+            # Another request may have added some of these actions while this one waited for the database.
             self.maintenance.extend([each for each in journal if each.number > self.maintenance.applied])
 
     async def _read_ledgers(self, ledgers: CombinedLedgers) -> None:
@@ -112,7 +120,11 @@ class LiveUptime:
             logger.info("cannot read the ledger for the services' uptime: %s", error)
 
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
-        """Read the intervals that are new or may have changed: all for counters, and the unrecorded ones for checks."""
+        """Read the ledger's intervals that are new or may have changed.
+
+        A service with only request counters needs every interval. Services with checks need only the intervals that the
+        engine has not recorded.
+        """
         evaluator = self._engine.evaluator
         inventory = self._engine.config.inventory
         with_checks = {name for name, service in inventory.services.items() if service.checks}
@@ -132,12 +144,14 @@ class LiveUptime:
         elif with_checks:
             needed = book.unrecorded(start, end)
 
-        # The new counts are collected apart, so that a request that arrives meanwhile sees no half-read state.
+        # The new counts are collected in this private book, so that a request that arrives meanwhile sees no half-read
+        # state.
         book.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
             await read_shares(book, ledgers, int(since), int(until))
         if self._shares is None:
             self._shares = LedgerShares(inventory)
+        # Drop the counts that are too old, and those that have just been read again.
         self._shares.keep(start, max((until for _, until in already_read), default=start))
         self._shares.merge(book.shares)
 

@@ -1,4 +1,9 @@
-"""Export each service's state, uptime and budgets as Prometheus metrics (pure)."""
+"""Export each service's state, uptime and budgets as Prometheus metrics (pure).
+
+A ``row`` is one service as the API lists it, and its ``number`` is its index on the board of all services. The *full*
+error budget is the failures allowed among 30 days of scheduled probes, and the *earned* budget is those allowed among
+the attempts made so far. A *blip* is an outage that ended too soon to page.
+"""
 
 from collections.abc import Iterator, Mapping
 
@@ -26,6 +31,7 @@ _FIELDS = {
 }
 """The fields of a service that are exported as they are, each with its metric's name and help text."""
 _VERDICTS = {"met": 0, None: 1, "not_enough_watched": 1, "missed": 2}
+"""The metric's value for each verdict on whether the uptime meets the objective. None means no verdict."""
 _JOB_FIELDS = {
     "last_ping_at": ("cfa_job_last_ping_timestamp_seconds", "Unix time of the job's latest ping of any kind"),
     "last_success_at": ("cfa_job_last_success_timestamp_seconds", "Unix time of the job's latest successful run"),
@@ -35,7 +41,10 @@ _JOB_FIELDS = {
 
 
 def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[Metric]:
-    """Yield the service metrics in chunks. An unknown value has no sample. ``blips`` counts them by service."""
+    """Yield the metrics of all services, for one chunk of services at a time.
+
+    A value that is None is left out of its metric. ``blips`` holds each service's number of blips in the last 30 days.
+    """
     yield gauge("cfa_services", "Services by state", board.count_by_state(), "state")
     for numbers in chunk_rows(board.order):
         rows = {number: board.row(number) for number in numbers}
@@ -71,6 +80,7 @@ def _job_metrics(services: list[Service]) -> Iterator[Metric]:
 
 
 def _paging_metrics(services: list[Service], blips: Mapping[str, int]) -> Iterator[Metric]:
+    # Only a service with checks has a wait before it pages, and so a reason for that wait.
     with_checks = [row for row in services if row.page_after_reason]
     waits = {(row.name, row.page_after_reason): row.page_after_seconds for row in with_checks}
     yield gauge("cfa_service_page_after_seconds", "Downtime after which the service pages", waits, "service", "reason")

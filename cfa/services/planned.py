@@ -1,4 +1,9 @@
-"""List the planned work whose downtime does not count: excluded windows, and the ledger's exclusions (pure)."""
+"""List the planned work, whose downtime does not count against a service's uptime (pure).
+
+Planned work has two sources. One is a maintenance *window* that an operator added with ``--exclude``. The other is an
+*exclusion*: a time that was taken out of the figures in the ledger, the collector's database of counts. A window
+usually has an exclusion as its copy in the ledger, and the two must not be listed twice.
+"""
 
 import glob
 from collections.abc import Iterable, Mapping, Sequence
@@ -12,14 +17,18 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.wire.exclusion import LedgerExclusion
 
 _SAME_START_SECONDS = 60.0
+"""A window and its copy in the ledger start less than this far apart."""
 _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
 """The conditions of an exclusion that every check meets, and that therefore do not narrow its scope."""
 
 
 class PlannedWork(msgspec.Struct, frozen=True):
-    """A time in which failures within ``scope`` are planned. ``exclusion`` is a window's record in the ledger.
+    """A time in which the failures within ``scope``, such as ``{"service": "db-*"}``, are planned.
 
-    ``needs`` maps other services to those within the scope whose downtime makes theirs planned too.
+    ``exclusion`` is the id of the window's copy in the ledger, if there is one.
+
+    ``needs`` maps each dependent service to the services under maintenance that it needs. With ``{"shop": ["db"]}``,
+    shop's downtime is planned too, but only while db is down. :mod:`cfa.services.book` applies this.
     """
 
     start: float
@@ -29,12 +38,12 @@ class PlannedWork(msgspec.Struct, frozen=True):
     needs: dict[str, list[str]] = {}
 
     def covers(self, scope: Mapping[str, str]) -> bool:
-        """Return whether a failure's scope lies inside its own."""
+        """Return whether the ``scope`` of a failure lies inside the scope of this work."""
         return all(key in scope and matches(key, value, scope[key]) for key, value in self.scope.items())
 
 
 def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
-    """Return the occurrences of maintenance that was added with ``--exclude``."""
+    """Return the maintenance windows that were added with ``--exclude`` and apply to this region."""
     works = []
     for window in windows:
         mute = window.mute
@@ -50,9 +59,10 @@ def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork
 def planned_work(
     windows: Sequence[PlannedWork], exclusions: Iterable[LedgerExclusion], renames: Renames, at: float
 ) -> list[PlannedWork]:
-    """Return all excluded times up to ``at``, in whole seconds.
+    """Return all planned work up to ``at``, in whole seconds.
 
-    An exclusion may be the ledger's copy of a window. Then the window's more exact times count, unless it was undone.
+    If an exclusion is the copy of a window, only the window is listed, because its times are more exact. If an operator
+    has undone that exclusion, neither is listed.
     """
     works = list(windows)
     for exclusion in exclusions:
@@ -69,12 +79,15 @@ def planned_work(
 
 
 def _belong_together(window: PlannedWork, exclusion: LedgerExclusion) -> bool:
-    # Each collector numbers its own exclusions, so the number alone may be another one's.
+    # Each collector numbers its own exclusions, so two exclusions may have the same id. The start tells them apart.
     return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < _SAME_START_SECONDS
 
 
 def _scope_of(exclusion: LedgerExclusion, renames: Renames) -> dict[str, str]:
-    """Return an exclusion's conditions as a scope of patterns. In the ledger, a check's "table" is its service."""
+    """Return an exclusion's conditions as a scope of glob patterns, with the service under its current name.
+
+    For the counts of checks, the ledger stores the service's name in the field ``table``.
+    """
     scope = dict(exclusion.where.items() - _ALL_CHECKS)
     service = scope.pop("table", None) or scope.get("service")
     if service:

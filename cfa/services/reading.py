@@ -1,4 +1,11 @@
-"""Read what uptime needs from the ledger, and from the file of an alarm engine (shell)."""
+"""Read what uptime needs from a collector's ledger and from an alarm engine's SQLite database (shell).
+
+The *ledger* holds counts in five-minute intervals, and returns them as *totals*. Totals of the kind ``tables`` are
+summed by service, and the larger ones of the kind ``checks`` by check and location. They are added to the *book*, from
+which uptime is computed, as *shares*: the fraction of each interval that failed.
+
+The engine's database holds the *record*: the outages to the second, the watched times, maintenance and job runs.
+"""
 
 import contextlib
 import sqlite3
@@ -28,7 +35,8 @@ CHUNK_BYTES = 10_000_000
 def chunk_seconds(inventory: Inventory, kind: str) -> int:
     """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
     checks = [check for service in inventory.services.values() for check in service.checks.values()]
-    # Sums by table have at most one key for each check. Sums by check have one for each of its locations.
+    # Each interval has one row for each key, a distinct thing that is counted. Sums by table have at most one key for
+    # each check. Sums by check have one key for each location of each check.
     key_count = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
     rows_per_hour = key_count * (3600 // INTERVAL_SECONDS)
     row_bytes = 8 * (3 + len(KINDS[kind]))  # its key, start and version, and then its counts
@@ -39,7 +47,10 @@ def chunk_seconds(inventory: Inventory, kind: str) -> int:
 
 
 def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
-    """Split ``[start, end)`` at the multiples of ``seconds``. These include midnight UTC, where history files end."""
+    """Split ``[start, end)`` at the multiples of ``seconds``.
+
+    ``seconds`` divides a day, so no piece crosses midnight UTC, where the collector's daily history files end.
+    """
     edges = range(start - start % seconds + seconds, end, seconds)
     return list(pairwise((start, *edges, end))) if start < end else []
 
@@ -65,7 +76,8 @@ async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: i
         await add_totals(book, ledger, await ledger.totals("tables", *span))
 
 
-# The next four types describe only those parts of a snapshot that uptime needs. The rest is not decoded.
+# A snapshot is the engine's saved state. The next four types describe only those parts of it that uptime needs. The
+# rest is not decoded.
 
 
 class _StoredChecks(msgspec.Struct):
@@ -88,16 +100,20 @@ class _StoredSnapshot(msgspec.Struct):
 
 
 def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) -> dict[str, RunTally]:
-    """Return the runs of a snapshot's jobs, with the pings that were stored after it."""
+    """Return the tally of runs of each scheduled job.
+
+    A job is stored twice: in the snapshot (``jobs``), and in a table that may have later pings. The copy that has seen
+    more pings is the newer one, and is used.
+    """
     runs = {name: job.tally for name, job in jobs.items()}
-    # The file of an older release has no such table.
+    # The database of an older release has no such table.
     if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'jobs'").fetchone():
         return runs
     for name, body in database.execute("SELECT service, body FROM jobs"):
         try:
             job = msgspec.json.decode(body, type=_StoredJob)
         except msgspec.DecodeError:
-            continue  # as in the engine, the snapshot stands in for a damaged row
+            continue  # the row is damaged, so the snapshot's copy is used, as the engine does
         pings_in_snapshot = jobs[name].pings if name in jobs else 0
         if job.pings > pings_in_snapshot:
             runs[name] = job.tally
@@ -105,10 +121,14 @@ def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) ->
 
 
 def read_record(path: Path, region: str, since: float, now: float) -> UptimeRecord:
-    """Return the record in an engine's file, which may be in use; it ends at its last snapshot. Raises ``OSError``."""
+    """Return the record in the engine's database at ``path``. Raises ``OSError``.
+
+    The engine may be running. The record ends at the engine's latest snapshot.
+    """
     maintenance = MaintenanceLog()
     try:
         with contextlib.closing(connect_read_only(path)) as database:
+            # The column ``judgement`` holds the detectors' state, as compressed MessagePack.
             row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
             outages = read_outages(database, since)

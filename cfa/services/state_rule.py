@@ -1,6 +1,7 @@
-"""Decide the state of one service, in one ordered function (pure).
+"""Decide the state of one service from the facts about it (pure).
 
-A service is failing only while it fails, and healthy only on recent results. :mod:`cfa.services.states` gathers the
+An open incident alone does not make a service ``failing``: the incident may stay open after the service has recovered.
+Nor does the lack of an incident make it ``ok``, which takes recent results. :mod:`cfa.services.states` gathers the
 facts for all services.
 """
 
@@ -21,7 +22,7 @@ STATES: tuple[StateName, ...] = ("ok", "maintenance", "unknown", "degraded", "fa
 
 
 class State(NamedTuple):
-    """A state, and ``since`` when it has held, if that is known. For ``unknown``, that is the time of the last result."""
+    """A state, and ``since`` when it has held, if that is known. For ``unknown``, ``since`` is the last result."""
 
     name: StateName
     since: float | None = None
@@ -31,7 +32,7 @@ class RecentCounts(NamedTuple):
     """A service's latest probes, or its latest requests if it has never been probed."""
 
     are_current: bool
-    """False if there are none, or if they are too old to show the present."""
+    """False if there are no counts, or if they are too old to say how the service is doing now."""
     has_success: bool
     last_probe_at: float | None
 
@@ -41,19 +42,20 @@ class ServiceFacts:
     """Everything that decides one service's state."""
 
     incidents: Sequence[Incident]
-    """Its open and recently closed incidents."""
+    """The service's open and recently closed incidents."""
     open_incidents: Sequence[OpenIncident]
-    """The open ones that it has not left, beginning with the worst of those in which it fails."""
+    """The open incidents that still include the service. Those in which it fails now come first, the worst leading."""
     maintenance: Mute | None
-    """The window that it is in now: its own, or that of a service that it needs and fails with."""
+    """The service's current maintenance window, or the window of a service that it needs and is failing with."""
     is_removed: bool
-    """True if it has left the configuration, and no counters arrive for it."""
+    """True if the service was removed from the configuration, and no request counters arrive for it."""
     only_job: JobStatus | None
-    """Its job, if it has neither checks nor counters."""
+    """The status of the service's scheduled job, if the service has neither checks nor request counters."""
     has_checks: bool
     checks: ServiceStatus | None
-    """What its checks say. None until one of them has a result."""
+    """What the service's checks say. None until one of them has a result."""
     do_canaries_report: bool
+    """True if any canary, a process that makes probes, has reported lately."""
     do_all_requests_fail: bool
     """True if its servers or customers have counted requests lately, and none has succeeded."""
     counts: RecentCounts
@@ -67,7 +69,7 @@ def decide_state(facts: ServiceFacts) -> State:
     if facts.maintenance:
         return State("maintenance", facts.maintenance.starts_at)
     measured = measured_state(facts)
-    # Its last results may have been good, but nobody is looking any more.
+    # A removed service's last results may have been good, but it is no longer watched.
     if facts.is_removed:
         return State("unknown", measured.since)
     if measured.name == "ok":
@@ -76,7 +78,7 @@ def decide_state(facts: ServiceFacts) -> State:
 
 
 def measured_state(facts: ServiceFacts) -> State:
-    """Return the state by the latest results alone. It is never ``failing``, which takes an incident that pages."""
+    """Return the state by the latest results alone. It is never ``failing``, which requires a paging incident."""
     if facts.only_job:
         is_alive = facts.only_job.state in ("healthy", "running", "late")
         return State("ok" if is_alive else "unknown")
@@ -99,7 +101,8 @@ def _state_by_checks(facts: ServiceFacts) -> State:
         return State("unknown", checks.last_result_at)
     if checks.state == "healthy":
         return State("ok")
-    # After a return, the alert stays open for ten healthy minutes. The service works meanwhile.
+    # If a service failed again soon after recovering, its alert keeps firing until it has been healthy for ten minutes.
+    # During that wait the service works, and is shown as ok.
     has_recovered = any(each.recovered_at and each.incident.source is Source.CHECKS for each in facts.open_incidents)
     if checks.state == "firing" and has_recovered:
         return State("ok") if checks.has_recent_result else State("unknown", checks.last_result_at)
@@ -107,12 +110,13 @@ def _state_by_checks(facts: ServiceFacts) -> State:
 
 
 def _worst_failure(facts: ServiceFacts) -> Incident | None:
-    """Return the worst incident in which the service fails now, apart from those that its maintenance accounts for.
+    """Return the worst incident in which the service fails now, apart from those that its maintenance explains.
 
-    A silence accounts for nothing. It only stops notifications, so the service still shows as failing.
+    A silence, unlike maintenance, explains no failure. It only stops notifications, so the service shows as failing.
     """
     for each in facts.open_incidents:
-        # An incident that it shares with other services is not muted as a whole, although its own part is.
+        # If shop is under maintenance and shares an incident with blog, only shop's alert is muted, and the incident's
+        # ``muted_by`` is empty. So a shared incident counts as planned even without a mute.
         is_planned = facts.maintenance and (each.incident.muted_by or _is_shared(each.incident))
         if each.fails and not is_planned:
             return each.incident
@@ -131,6 +135,10 @@ def _is_shared(incident: Incident) -> bool:
 
 
 def _healthy_since(facts: ServiceFacts) -> float | None:
+    """Return when the service last recovered, if that is known.
+
+    A *note* is an incident during which the service kept working, such as an expiring certificate, so it is ignored.
+    """
     if at := recovered_in_open_incident_at(facts):
         return at
     ends = [incident.closed_at for incident in facts.incidents if incident.closed_at and not is_note(incident)]
@@ -138,5 +146,5 @@ def _healthy_since(facts: ServiceFacts) -> float | None:
 
 
 def recovered_in_open_incident_at(facts: ServiceFacts) -> float | None:
-    """Return since when a service has worked again, while an incident stays open to absorb flapping."""
+    """Return when the service recovered, if its incident is being kept open in case it fails again; else None."""
     return max((each.recovered_at for each in facts.open_incidents if each.recovered_at), default=None)

@@ -2,6 +2,11 @@
 
 The rule for one service is in :mod:`cfa.services.state_rule`. The counts of all services are summed at once, in arrays,
 because there may be thousands.
+
+A service's ``number`` is its index in those arrays, as assigned by the catalogue. Counts are indexed by ``[window,
+service, GOOD or BAD]``, where the windows are rolling periods from five minutes (``SHORTEST``) to 30 days
+(``LONGEST``). Probes come from canaries, and request counters from servers or customers. Either kind of reporter may
+fall silent; for canaries, that means no report for ``BLIND_SECONDS``.
 """
 
 import fnmatch
@@ -39,7 +44,7 @@ DEFAULT_CADENCE_SECONDS = 20.0
 
 
 class ServiceStates:
-    """The ``facts`` and the ``states`` of all services, as lists by service number, and their ``jobs``."""
+    """The ``facts`` and the ``states`` of all services, and the status of their ``jobs``, by service number."""
 
     def __init__(
         self,
@@ -102,11 +107,12 @@ class ServiceStates:
             return False
         if self._has_counts[number]:
             return True
+        # A service without counts is unknown, and ``since`` is then the time of its last result.
         since = measured_state(facts).since
         return since is not None and self._at - since < WINDOW_SECONDS[LONGEST]
 
     def recovered_at(self, number: int) -> float | None:
-        """Return since when a healthy service has worked again, while an incident stays open to absorb flapping."""
+        """Return when a healthy service recovered, if its incident is being kept open in case it fails again."""
         if self.states[number].name != "ok":
             return None
         return recovered_in_open_incident_at(self.facts[number])
@@ -122,7 +128,7 @@ class ServiceStates:
 
 
 def _is_about_checks(incident: Incident) -> bool:
-    # A service's request counters have the same operation as its checks.
+    # The operation alone does not tell, because a service's request counters use the same operation as its checks.
     return incident.source is not Source.COUNTERS and any(is_check(name) for name in incident.blast_radius.operations)
 
 
@@ -142,10 +148,13 @@ def _recent_counts(
     """Return what each service's latest counts say, by service number."""
     size = len(catalogue.numbers)
     last_probe_at = np.full(size, np.nan)
+    # The matrix has the time of the last probe of each cell: one endpoint and operation, probed from one zone.
+    # ``owners`` holds each cell's service number, and each service gets the latest time among its cells.
     cells, owners = keys_and_values(catalogue.of_cell)
     np.fmax.at(last_probe_at, owners, np.array(evaluator.statistics.matrix.last_at, float)[cells])
 
-    # A result is stale once two further probes are overdue. Each service uses the shortest window that spans that.
+    # A result is stale once two further probes are overdue. Each service takes its counts from the shortest window that
+    # is at least that long. ``config.services`` holds the seconds between probes.
     intervals = np.array([evaluator.config.services.get(name, DEFAULT_CADENCE_SECONDS) for name in catalogue.numbers])
     stale_after = BLIND_SECONDS + 2 * intervals
     window = np.searchsorted(WINDOW_SECONDS[:LONGEST], stale_after)
@@ -155,7 +164,8 @@ def _recent_counts(
     is_reported_now = np.where(counts.is_probed, is_probed_now, do_counters_report)
     are_current = is_reported_now & in_window.any(axis=1)
 
-    # The shortest window spans five minutes, and would hide an outage for that long. The last seconds count first.
+    # The shortest window spans five minutes, so an old success in it would hide an outage for that long. If there were
+    # probes in the last RECENT_SECONDS, they decide instead. ``newaxis`` presents them as a single window.
     (in_last_seconds,) = probe_counts(evaluator.statistics.windows.counts_over(RECENT_SECONDS)[np.newaxis], catalogue)
     has_success = np.where(in_last_seconds.any(axis=1), in_last_seconds[:, GOOD], in_window[:, GOOD]) > 0
 
@@ -169,7 +179,7 @@ class _Windows:
     def __init__(self, evaluator: Evaluator, catalogue: ServiceCatalogue, at: float) -> None:
         self._config = evaluator.config
         self._windows: list[tuple[Mute, set[str]]] = []
-        """Each window, with the services that are wholly under it."""
+        """Each maintenance window, with the services that it covers entirely, and not just at one location or check."""
         for mute in evaluator.triage.active_mutes(at):
             if mute.kind == "maintenance" and "service" in mute.scope:
                 self._windows.append((mute, self._services_under(mute, catalogue)))
@@ -178,19 +188,23 @@ class _Windows:
         named = set()
         for pattern in patterns_in("service", window.scope["service"]):
             named.update([pattern] if pattern in catalogue.numbers else fnmatch.filter(catalogue.numbers, pattern))
-        # The store is only a name for the tables without a service. A window for a service does not cover those.
+        # "store" is the name under which database tables without a service are listed. It is no real service, so a
+        # pattern such as "*" must not match it.
         named.discard(catalogue.store)
         return {name for name in named if window.covers({"region": self._config.region, "service": name})}
 
     def of(self, service: str, own_incidents: list[OpenIncident]) -> Mute | None:
-        """Return the window that a service is in, or of several the one that was added last."""
+        """Return the maintenance window that a service is in. If there are several, return the one added last."""
         for window, services in reversed(self._windows):
             if service in services or self._is_follower(service, own_incidents, window):
                 return window
         return None
 
     def _is_follower(self, service: str, own_incidents: list[OpenIncident], window: Mute) -> bool:
-        """Return whether a service fails now, and a window on one that it needs covers that."""
+        """Return whether a service fails now, and is muted by the window of a service that it needs.
+
+        For example, shop needs db, db is under maintenance, and shop's alert is muted by db's window.
+        """
         failing = [each.incident for each in own_incidents if each.fails]
         alerts = [alert for incident in failing for alert in incident.alerts if incident.service_of(alert) == service]
         if not any(window.id in alert.muted_by for alert in alerts):
