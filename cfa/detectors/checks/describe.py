@@ -1,4 +1,9 @@
-"""Build the details of an incident from the alerts of its services (pure)."""
+"""Build the details of an incident from the alerts of its services (pure).
+
+An alert is one problem of one service, and an incident may hold the alerts of several services. Each service has its
+own entry in the incident, an ``AffectedService``, which is called its *part*. A *scope* says where a failure lies, such
+as ``{"service": "shop"}`` or ``{"zone": "az1"}``.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -27,11 +32,13 @@ from fivenines_core.wire.incident import (
 from fivenines_core.wire.marks import NEVER
 
 NO_SERVERS = ServerAssessment()
+"""Checks see a service only from outside, so their incidents have no evidence from its servers."""
 
 
 def affected_service(alert: Alert) -> AffectedService:
     """Return a service's part in an incident, without its figures."""
-    # Only an outage waits for its page_after. A ticket is about every service that it names.
+    # Only an outage is shown as pending while it waits for its page_after. Other kinds of alert count as failing from
+    # the start, because their ticket is about every service that it names.
     is_outage = alert.kind == "outage"
     state: Literal["pending", "failing", "recovered"]
     if alert.state is AlertState.HEALTHY:
@@ -41,7 +48,8 @@ def affected_service(alert: Alert) -> AffectedService:
     else:
         state = "failing"
     failing_checks = {key.check for key in alert.targets}
-    # An alert whose checks were removed has no targets left. It names those that had failed.
+    # A target is one check at one address. An alert whose checks were removed from the configuration has no targets
+    # left, so it names the checks whose failures it has counted.
     checks = tuple(sorted(failing_checks or alert.counts.checks))
     return AffectedService(
         service=alert.service,
@@ -61,7 +69,11 @@ def affected_service(alert: Alert) -> AffectedService:
 
 
 def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
-    """Return an alert's downtime up to its end, or up to ``at``. What one location alone saw lies in that zone."""
+    """Return an alert's downtime for the uptime record, up to the alert's end or else up to ``at``.
+
+    If only one location saw the failures, that location is recorded as their zone, unless the failing targets have a
+    zone of their own in common.
+    """
     scope = {}
     if len(alert.counts.locations) == 1:
         (scope["zone"],) = alert.counts.locations
@@ -81,7 +93,7 @@ def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
 
 
 def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
-    """Return the least that a page needs, for alerts that could not be described."""
+    """Return the least that a page needs. This is the fallback if building the full details raises an exception."""
     services = tuple(alert.service for alert in alerts)
     return IncidentDetails(
         source=Source.CHECKS,
@@ -96,9 +108,10 @@ def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
 
 
 def _down_since(alert: Alert) -> float:
-    """Return the start of an alert's total outage, or ``NEVER`` if only some probes fail."""
+    """Return since when all probes of a check have failed, or ``NEVER`` if only some probes fail."""
     if alert.reason not in PARTIAL_REASONS:
         return alert.started_at
+    # The alert fired because some probes failed. It has a down_span only if the outage is now total.
     if alert.down_span is None:
         return NEVER
     start, _ = alert.down_span
@@ -106,7 +119,11 @@ def _down_since(alert: Alert) -> float:
 
 
 class IncidentWriter:
-    """Describes alerts. It needs the inventory for dependencies and error budgets, and a way to look up what still works."""
+    """Describes alerts as the details of an incident.
+
+    The inventory says which services need which, and gives their error budgets. ``still_healthy`` returns the checks,
+    addresses and locations of an alert's service that still work.
+    """
 
     def __init__(
         self,
@@ -124,7 +141,8 @@ class IncidentWriter:
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
         """Return the details of an incident with these open and ``ended`` alerts."""
-        # The open alerts set the scope and the headline. Once all have ended, all of them do.
+        # The subjects are the alerts that set the scope and the headline: the open alerts, or the ended alerts if none
+        # is open any more.
         subjects, cause = self._cause_first(alerts or ended)
         recovered = ended if alerts else ()
         everything = [*subjects, *recovered]
@@ -190,18 +208,22 @@ class IncidentWriter:
         )
 
     def _cause_first(self, alerts: Sequence[Alert]) -> tuple[list[Alert], Alert | None]:
-        """Sort alerts by how many of the others need their service, and return the one that all others need, if any."""
+        """Return the alerts with the most needed service first, and the alert that is their cause, if there is one.
+
+        An alert is the cause if all the other services need its service. If shop and blog both need db, and all three
+        fail, db comes first and is the cause.
+        """
         dependents = Counter(name for alert in alerts for name in self._inventory.dependencies_of(alert.service))
         ordered = sorted(alerts, key=lambda alert: (-dependents[alert.service], alert.service))
         first = ordered[0]
         is_needed_by_all_others = len(alerts) > 1 and dependents[first.service] == len(alerts) - 1
-        # What one location cannot reach has that location as its cause, whatever the services need.
+        # If a single location cannot reach these services, the cause is that location and not one of the services.
         if is_needed_by_all_others and not first.location:
             return ordered, first
         return ordered, None
 
     def _scope(self, alerts: Sequence[Alert]) -> dict[str, str]:
-        """Return the narrowest scope that holds all alerts: their own, their zone, or else the region."""
+        """Return the scope that all alerts have in common, or else their common zone, or else the region."""
         first = alerts[0].scope
         if all(alert.scope == first for alert in alerts):
             return first
@@ -224,7 +246,7 @@ class IncidentWriter:
         )
 
     def _budget_burned(self, alert: Alert) -> float:
-        """Return the fraction of its own service's budget that an alert has spent."""
+        """Return the fraction of its service's 30-day error budget that an alert has spent."""
         counts = alert.counts
         service = self._inventory.services.get(alert.service)
         if service is not None and service.budget_failures:
@@ -249,6 +271,8 @@ def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:
 
 
 def _quiet_seconds(alert: Alert) -> float:
+    """Return for how long the service is known to have gone without a failure when its alert ended."""
+    # Here ended_at is the start of the recovery, after which the service had to work for recovery_seconds.
     if alert.has_fired and alert.end_reason == RECOVERED:
         return alert.recovery_seconds
     return max(0.0, (alert.ended_at or NEVER) - alert.counts.last_failure_at)

@@ -1,4 +1,12 @@
-"""Pass the results of checks to one monitor for each service, and their alerts on to grouping (pure)."""
+"""Pass the results of checks to one monitor for each service, and their alerts on to grouping (pure).
+
+Results come from canaries, the processes that probe. Each *entry* of the feed is one batch from one canary host, and
+each *reading* in it counts one second of results for one check. A service's monitor decides when the service has an
+alert. Grouping (:mod:`cfa.detectors.checks.groups`) then turns the alerts into incidents.
+
+The code for each service runs behind a fault barrier, ``faults``, which reports an exception and lets the other
+services go on.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -46,7 +54,7 @@ class _StoredState(msgspec.Struct):
     pruned_at: Timestamp = NEVER
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
     open_outages: list[RecordedOutage] = []
-    """For programs that read the engine's file."""
+    """The downtime of the open alerts. ``load`` ignores it; :mod:`cfa.services.reading` reads it from the snapshot."""
 
 
 class CheckDetector:
@@ -76,9 +84,9 @@ class CheckDetector:
         self.journey_runs = JourneyRuns(owners)
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
-        """The monitors that are not quiet."""
+        """The monitors with a recent failure or an open alert. The others are *quiet*, and need no evaluation."""
         self._ended: list[Alert] = []
-        """The alerts that have ended, until they are grouped and recorded. After an exception, that is tried again."""
+        """The ended alerts that have yet to be grouped and recorded. If that raises, they stay for the next step."""
         self._evaluated_at = NEVER
         self._pruned_at = NEVER
 
@@ -113,6 +121,7 @@ class CheckDetector:
             self._evaluated_at = at
             for name, monitor in self._active.items():
                 self.faults.run(f"service {name}", monitor.evaluate, at)
+        # Group after each evaluation, and at once if an alert has fired or ended.
         if self._ended or (self._active and (is_evaluation_due or has_news)):
             return self._group(at)
         return []
@@ -126,6 +135,7 @@ class CheckDetector:
         has_news = False
         for reading in readings:
             subject = subject_of(reading.series)
+            # Skip what is not the result of a check, or comes from a location that should not run this check.
             if subject is None or self._placement.excludes(subject.check, entry.zone):
                 continue
             monitor = self.monitor(subject.service)
@@ -138,11 +148,14 @@ class CheckDetector:
         return has_news
 
     def _ingest(self, monitor: ServiceMonitor, subject: Subject, reading: Reading, host: str, at: float) -> None:
+        """Pass one reading's successes and failures to the service's monitor and to the uptime record."""
+        # A journey is a check with several steps. Its step times arrive in reading.failures, even for a success.
         if reading.failures:
             self.journey_runs.record(subject.check, subject.location, reading.failures, at)
         second = float(min(reading.at, int(at)))  # the canary's clock may be ahead
         if successes := reading.counts.get(Outcome.SUCCESS):
             self.recorder.record_result(subject.service, subject.check, second, at)
+            # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure.
             is_planned = reading.series.level is Level.ATTEMPT
             monitor.record_successes(subject, host, second, successes, is_planned=is_planned, now=at)
             has_only_successes = len(reading.counts) == 1
@@ -166,13 +179,14 @@ class CheckDetector:
         for outage in self._outages(self._ended):
             self.recorder.record_outage(outage)
         self._ended = []
+        # Results that arrived late may show that a known outage had more downtime than is on record.
         for outage in self._outages(late):
             still_open = self._outages(self.monitor(outage.service).alerts)
             self.recorder.record_late(outage, still_open)
         return events
 
     def _outages(self, alerts: list[Alert]) -> list[RecordedOutage]:
-        """Return the downtime of these alerts. A service that only one location cannot reach has none."""
+        """Return the downtime of these alerts. An alert about a single location is not downtime of the service."""
         outages = []
         for alert in alerts:
             if alert.kind == "location":
@@ -188,6 +202,7 @@ class CheckDetector:
         return self._outages(self._alerts())
 
     def _now(self) -> float:
+        """Return the time of the latest report of any canary, which serves as the detector's clock."""
         return self._environment.attendance.reported_at
 
     def _prune(self, at: float) -> None:
@@ -207,7 +222,7 @@ class CheckDetector:
         return monitor.results.still_healthy(alert.targets, alert.started_at, self._now())
 
     def _healthy_at(self, alert: Alert) -> float:
-        """Return the latest good result of a failing target from before the alert began."""
+        """Return when an alert's failing checks last succeeded at their failing addresses, at the latest its start."""
         targets = self.monitor(alert.service).votes.targets(alert.targets).values()
         good_at = max((vote.good_at for target in targets for vote in target.votes.values()), default=NEVER)
         return min(alert.started_at, good_at)
@@ -218,7 +233,11 @@ class CheckDetector:
     # --- Corrections and operators ---
 
     def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
-        """Undo what a centre without a network caused, and announce at once what the other locations saw instead."""
+        """Undo the false alerts of a cut-off, and announce at once what the other locations saw instead.
+
+        A *cut-off* is a time in which the centre, the machine that runs the alarm engine, had lost its network. The
+        failures of its own probes in that time say nothing about the services.
+        """
         self.recorder.retract(cut_off)
         events = self.groups.retract_closed(cut_off, at)
         false_alerts = []
@@ -230,7 +249,7 @@ class CheckDetector:
         return events + self._group(at)
 
     def forget_locations(self, is_gone: IsGone) -> None:
-        """Take away the votes of the locations that no longer run a check."""
+        """Forget the latest results of the locations that no longer run a check, so that they no longer count."""
         for monitor in self._monitors.values():
             monitor.results.forget_votes(is_gone)
 
@@ -260,7 +279,7 @@ class CheckDetector:
         return monitor.status(at) if monitor else None
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
-        """Return whether a service's alert in an incident fails now, as shown by a probe that started ``since`` then."""
+        """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
         if service not in self._active:
             return False
         return any(
@@ -269,7 +288,10 @@ class CheckDetector:
         )
 
     def is_watched(self, incident: Incident, service: str, at: float) -> bool:
-        """Return whether recent probes show a service's outage. One whose locations are silent explains no other."""
+        """Return whether recent probes still show a service's outage.
+
+        If its locations have stopped reporting, the outage may be over, and must not explain another service's failure.
+        """
         monitor = self.monitor(service)
         checks = [key.check for alert in monitor.alerts for key in alert.targets]
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)

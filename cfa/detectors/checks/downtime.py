@@ -1,8 +1,15 @@
 """Measure the downtime of one alert, which may stay open through healthy times (pure).
 
-A check that is *down* counts from its quorum's first failure to its first good result, with the share of its addresses
-that are down. Where only some probes fail, they are *sampled*: each failed planned probe stands for the time until the
-next, and the worst check counts, as the quorum of its locations saw it.
+Downtime is a list of *stretches*, each with a start, an end and the *share* of the service that was down. A *target* is
+one check at one address, and the *quorum* is the number of locations that must see a failure. Downtime is measured in
+two ways:
+
+A check that is *down* counts from the time at which a quorum of locations fail until its first good result. If one of
+its four addresses is down for 60 s, the share is 0.25 and the downtime is 15 s.
+
+If only some probes fail, the failures are *sampled*: each failed probe on the regular schedule stands for the time
+until the next probe. Three failures of a check that runs every 10 s are 30 s of downtime. Only the check with the most
+sampled downtime counts.
 """
 
 from collections.abc import Mapping
@@ -32,15 +39,16 @@ class DownCheck(msgspec.Struct, kw_only=True):
     began_at: Timestamp
     """It has been down at any address since this time."""
     known_until: Timestamp
-    """Its next result is overdue at this time."""
+    """The check's next result is overdue at this time."""
     share: float = 1.0
+    """The fraction of the check's addresses that are down."""
 
     def is_known_at(self, at: float) -> bool:
-        """Return whether its results have gone on until then, apart from a pause that still counts as watched."""
+        """Return whether the check still had results at ``at``. A gap of up to ``BLIND_SECONDS`` is tolerated."""
         return at <= self.known_until + BLIND_SECONDS
 
     def until(self, at: float) -> Stretch:
-        """Return its downtime up to ``at``, or until its results stopped."""
+        """Return the check's downtime up to ``at``, or up to when its results stopped if that was earlier."""
         if self.is_known_at(at):
             return Stretch(self.since, at, self.share)
         stopped_at = whole_second(self.known_until - GRACE_SECONDS)
@@ -48,7 +56,8 @@ class DownCheck(msgspec.Struct, kw_only=True):
 
     def update_share(self, targets: Mapping[str, Target]) -> None:
         """Set the share of the check's addresses that are down, given all its targets by address."""
-        # Without an address, it is the check's only one, or the DNS lookup that all of them need.
+        # An empty address means that the whole check is down. Either the check has a single address, or the DNS lookup
+        # for all of its addresses has failed.
         if not all(self.addresses):
             self.share = 1.0
             return
@@ -69,14 +78,18 @@ class DowntimeMeter(msgspec.Struct):
     samples: dict[str, dict[str, float]] = {}
     """The seconds of sampled failures, by check and location."""
     sampled_seconds: float = 0.0
-    """How many of those seconds have been added as downtime."""
+    """The sampled downtime that has been added to ``ended`` so far."""
     sampled_until: Timestamp = NEVER
-    """The end of the latest stretch that they were added as."""
+    """The end of the latest stretch of sampled downtime."""
     scope: Scope | None = None
-    """What all failing targets had in common, for maintenance of a part of the service."""
+    """The check, address and zone that all failing targets had in common, as far as they had any.
+
+    It goes into the uptime record, where it shows whether maintenance of a part of the service covers the downtime.
+    """
 
     def widen_scope(self, check: str, address: str, zone: str | None) -> None:
-        """Add a failing target."""
+        """Add a failing target to ``scope``, which keeps only what this target shares with the earlier ones."""
+        # In a scope, a check is called "endpoint" and an address "router".
         of_target = {"endpoint": check, "router": address, "zone": zone or ""}
         so_far = of_target if self.scope is None else self.scope
         self.scope = {key: value for key, value in so_far.items() if value and of_target[key] == value}
@@ -84,9 +97,11 @@ class DowntimeMeter(msgspec.Struct):
     def follow(
         self, check: str, targets: Mapping[str, Target], counted: Target, timing: Timing, min_seconds: float
     ) -> None:
-        """Apply the votes on a check, whose target ``counted`` may have changed.
+        """Begin, prolong or end a check's stretch of downtime after one of its targets was evaluated.
 
-        A new stretch begins whenever the failing addresses change. An outage under ``min_seconds`` is left to samples.
+        ``targets`` are all of the check's targets by address, and ``counted`` is the target that may just have gone
+        down or come up. A new stretch begins whenever the failing addresses change. An outage shorter than
+        ``min_seconds`` is not added here, because :meth:`sample` counts its failures.
         """
         addresses = [address for address, target in targets.items() if target.adds_downtime]
         failures = (vote.failed_at for address in addresses for vote in targets[address].votes.values())
@@ -105,10 +120,12 @@ class DowntimeMeter(msgspec.Struct):
             return
 
         previous.update_share(targets)
+        # The same addresses still fail, and the results had no gap, so the stretch goes on.
         if addresses == previous.addresses and previous.is_known_at(failed_at):
             previous.known_until = max(previous.known_until, known_until)
             return
 
+        # Otherwise the stretch ends, and the addresses that are down now begin a new one.
         changed_at = max(changed_at, previous.since)
         if changed_at - previous.began_at >= min_seconds:
             self.add(previous.until(changed_at))
@@ -124,7 +141,11 @@ class DowntimeMeter(msgspec.Struct):
         self.down[check] = down
 
     def sample(self, check: str, location: str, at: float, seconds: float, quorum: int) -> None:
-        """Count a failed planned probe that stands for so many ``seconds``, as far as ``quorum`` locations agree."""
+        """Count a failed probe that stands for so many ``seconds``, as far as ``quorum`` locations agree.
+
+        If three locations have sampled 30 s, 20 s and 10 s of a check, a quorum of two agrees on 20 s. Downtime is
+        added only where that exceeds ``sampled_seconds``, so the worst check sets the total.
+        """
         by_location = self.samples.setdefault(check, {})
         by_location[location] = by_location.get(location, 0.0) + seconds
         if len(by_location) < quorum:
@@ -152,16 +173,22 @@ class DowntimeMeter(msgspec.Struct):
 
 
 def _changed_at(target: Target, timing: Timing) -> float:
-    """Return when a target's downtime began, or else when it ended."""
+    """Return when a target's downtime began if it is down now, or else when its downtime ended."""
     if target.adds_downtime:
+        # Until outvoted_until, enough other locations still reached the target, so that time is not downtime.
         return max(target.down_from, target.outvoted_until)
-    # One location's spool may be far ahead of the others'. The outage cannot have lasted beyond the next probe.
+    # When locations send a backlog of results, the first success to arrive may be from long after the recovery. The
+    # outage therefore ends no later than the result that was due after its last failure.
     next_result_at = target.down_until + timing.interval_seconds + timing.timeout_seconds
     return min(target.up_since or target.down_until, next_result_at)
 
 
 def _condensed(stretches: list[Stretch], max_seconds: float = 10.0) -> list[Stretch]:
-    """Join neighbours into ever longer stretches until there is room again. The downtime stays the same."""
+    """Join neighbouring stretches until at most half of ``MAX_STRETCHES`` are left.
+
+    A joined stretch includes the healthy time between its parts, and gets a lower share so that the downtime stays the
+    same.
+    """
     joined = stretches[:1]
     for stretch in stretches[1:]:
         last = joined[-1]

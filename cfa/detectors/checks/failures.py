@@ -1,4 +1,8 @@
-"""Turn the failed probes in a canary's reading into the failures that alerts count (pure)."""
+"""Turn the failed probes in a canary's reading into the failures that alerts count (pure).
+
+A canary is a process that probes. A *reading* holds one second of its results for one check: a count for each outcome,
+and an *observation* with the details of each failed probe.
+"""
 
 from cfa.detectors.checks.alert import Failure, TargetKey
 from fivenines_core.model.subject import Subject
@@ -11,16 +15,21 @@ from fivenines_core.wire.steps import decode_steps
 
 def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[Failure]:
     """Return the failures in a reading that arrived at ``now``, in the order of their probes."""
+    # Despite its name, reading.failures also holds successes that came with a warning or with step times.
     observations = [observation for observation in reading.failures if observation.outcome.is_bad]
     if not observations:
         observations = _without_details(reading)
     observations.sort(key=lambda observation: observation.at)
+    # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure.
     is_planned = reading.series.level is Level.ATTEMPT
     return [_to_failure(observation, subject, host, now, is_planned=is_planned) for observation in observations]
 
 
 def _without_details(reading: Reading) -> list[Observation]:
-    """Return one observation for each bad outcome. A canary whose spool is full drops the details, and keeps the counts."""
+    """Return a stand-in observation for each bad outcome that a reading counts without giving details.
+
+    A canary drops the details and keeps only the counts when its spool, the queue of its unsent results, is full.
+    """
     series = reading.series
     return [
         Observation(

@@ -1,4 +1,8 @@
-"""Define the state of grouping: the incidents about checks, and the alerts that belong to each (pure)."""
+"""Define the state of grouping: the incidents about checks, and the alerts that belong to each (pure).
+
+An alert is one problem of one service. :mod:`cfa.detectors.checks.groups` puts alerts with a common cause into one
+incident, and keeps its state in these types.
+"""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -10,19 +14,30 @@ from cfa.incidents.incident import Incident
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
 Members = dict[str, list[Alert]]
-"""The open alerts of each incident, by its id. They belong to their services' monitors, and name their incident."""
+"""The open alerts of each incident, by the incident's id.
+
+This is not stored. Each service's monitor stores its own open alerts, and :func:`by_incident` collects them by their
+``incident_id``.
+"""
 
 
 class Group(msgspec.Struct):
-    """An open incident, and its alerts that have ``ended``."""
+    """An open incident, and those of its alerts that have ``ended``. Its open alerts are in ``Members``."""
 
     incident: Incident
     ended: list[Alert] = []
     follows: str = ""
-    """Set if a service had several incidents before an upgrade: the one that has its alert now. This ends with it."""
+    """The id of another incident that this incident waits for before it closes. It is empty except after an upgrade.
+
+    An older release could have several open incidents for one service, which now has a single alert. That alert goes to
+    one of the incidents, and ``IncidentGroups.adopt`` makes the others follow that incident.
+    """
 
     def add(self, alerts: list[Alert], members: Members) -> list[Alert]:
-        """Assign alerts to the incident, and return all of its open alerts."""
+        """Assign alerts to the incident, add them to ``members``, and return all open alerts of the incident.
+
+        If a service has failed in this incident before, its new alert takes the place of its ended alert.
+        """
         ended = {alert.service: alert for alert in self.ended}
         for alert in alerts:
             alert.incident_id = self.incident.id
@@ -47,7 +62,11 @@ class GroupsState(msgspec.Struct):
     open: dict[str, Group] = {}
     closed: dict[str, Incident] = {}
     resolved: dict[ServiceName, Resolution] = {}
-    """Each service's latest resolved page. If the service fails again soon, that is a return."""
+    """Each service's latest resolved page.
+
+    If the service fails again soon, it continues that incident instead of paging at once
+    (:mod:`fivenines_core.wire.flapping`).
+    """
 
     def is_known(self, incident_id: str) -> bool:
         """Return whether an incident is open, or has closed recently."""
@@ -55,7 +74,7 @@ class GroupsState(msgspec.Struct):
 
 
 def by_incident(alerts: Iterable[Alert]) -> Members:
-    """Return the alerts that have an incident, by its id."""
+    """Return the alerts that belong to an incident, by the incident's id."""
     members: Members = {}
     for alert in alerts:
         if alert.incident_id is not None:

@@ -1,8 +1,16 @@
-"""Turn the alerts of single services into incidents, so that a common cause pages once (pure).
+"""Turn the alerts of single services into incidents, so that alerts with a common cause share one (pure).
 
-An alert joins an open incident only if that incident's page can stand for its own
-(:mod:`cfa.detectors.checks.common_cause`). Otherwise it gets a new one, which has its own key in a pager. An exception
-while grouping or describing an alert gives it a plain incident.
+Sharing an incident lets several services share a page, but does not settle it. :mod:`cfa.delivery.facts` decides for
+each destination whether an alert needs a page of its own.
+
+An alert joins an open incident only if that incident's page can stand for the alert's own page
+(:mod:`cfa.detectors.checks.common_cause`). Otherwise the alert gets a new incident, which a pager shows separately. If
+grouping or describing an alert raises an exception, the alert still gets an incident, with fewer details if need be.
+
+An alert is of one of three kinds: an *outage*, a *chronic* low rate of failures, or a *location* that alone cannot
+reach the service. A *group* is an open incident with its ended alerts, and the incident's *members* are its open
+alerts. Its *parts* are its entries for the affected services. A *return* is an outage that begins soon after the
+service's previous page was resolved; it pages only if it lasts (:mod:`fivenines_core.wire.flapping`).
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -39,7 +47,8 @@ from fivenines_core.wire.series import CutOff
 class IncidentGroups:
     """Assigns alerts to incidents, and emits the incidents' events.
 
-    ``healthy_at`` returns when an alert's service was last seen to work.
+    ``triage`` knows which alerts have paged or are muted. ``healthy_at`` returns when an alert's service was last seen
+    to work.
     """
 
     def __init__(
@@ -72,7 +81,8 @@ class IncidentGroups:
         down = {alert.service for alert in alerts if alert.kind == "outage"}
         for name, group in list(self.state.open.items()):
             if name not in members:
-                # It is about to close. Its all-clear must not cover a service that it only named, and that fails again.
+                # The incident has no open alerts, so it is about to close. Leave out any service that never fired in it
+                # and is failing again, or the closing message would call that service recovered.
                 group.ended = [old for old in group.ended if old.has_fired or old.service not in down]
             events += run(f"incident {name}", self._follow, group, members.get(name, []), at)
 
@@ -101,10 +111,12 @@ class IncidentGroups:
     def _assign(self, alert: Alert, unassigned: Sequence[Alert], members: Members, at: float) -> list[IncidentEvent]:
         """Put a firing alert into an incident, together with the other new alerts that belong there.
 
-        Those include pending ones, so that the page names every service that is failing.
+        The others include pending alerts, which have not yet failed for their ``page_after``, so that the page names
+        every service that is failing.
         """
         is_muted = self._is_muted(alert, at)
-        # A muted alert neither joins others nor takes them along. Their page would otherwise wait for its mute.
+        # A muted alert neither joins other alerts nor takes them along. Their page would otherwise have to wait until
+        # the mute ends.
         others = [] if is_muted else self._companions(alert, unassigned, at)
 
         if earlier_id := self._returns_to(alert, at):
@@ -112,15 +124,16 @@ class IncidentGroups:
             return self._return(earlier_id, [alert, *returning], members, at)
         if is_muted or alert.kind == "chronic":
             return self._open([alert], members, at)
-        # The location is the common cause of everything that it cannot reach.
+        # All services that one location cannot reach share an incident, because that location is their common cause.
         if alert.kind == "location":
             return self._open([alert, *others], members, at)
-        # A return continues its own incident. In this one it would count as a first failure, and page at once.
+        # Returns are left out, because each continues its earlier incident. In this alert's incident a return would
+        # count as a first failure, and page at once.
         first_failures = [other for other in others if not self._returns_to(other, at)]
         return self._join_or_open(alert, first_failures, members, at)
 
     def _companions(self, alert: Alert, unassigned: Sequence[Alert], at: float) -> list[Alert]:
-        """Return the other unmuted alerts of the same kind that have no incident yet."""
+        """Return the other unmuted alerts of the same kind and location that have no incident yet."""
         waiting = (other for other in unassigned if other is not alert and other.incident_id is None)
         return [other for other in waiting if other.key == alert.key and not self._is_muted(other, at)]
 
@@ -172,7 +185,10 @@ class IncidentGroups:
         return events
 
     def _new_incident(self, detection: Detection, alert: Alert) -> list[IncidentEvent]:
-        """Open an incident. Its id names the alert if another with this scope has opened in the same second."""
+        """Open an incident, and return its events.
+
+        The id is made from the scope and the second. If that id is taken, the alert's service and kind are added.
+        """
         events = open_incident(detection)
         incident_id = events[0].incident.id
         if self.state.is_known(incident_id) or incident_id in self._triage.incidents:
@@ -191,7 +207,7 @@ class IncidentGroups:
         return resolution.incident_id
 
     def _return(self, earlier_id: str, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
-        """Continue an incident under the flapping rule."""
+        """Put alerts that have returned into their earlier incident, and reopen that incident if it has closed."""
         for alert in alerts:
             alert.become_return()
         event_name: EventName
@@ -203,7 +219,8 @@ class IncidentGroups:
             event_name = "reopened"
         open_alerts = group.add(alerts, members)
         returned = self._update(group, open_alerts, RETURNED, at, event_name)
-        # With a long page_after, the return has lasted already. It pages at once, without an update first.
+        # With a long page_after, a return may have lasted long enough to page by the time that it fires. Then only the
+        # page is emitted, and not the update before it.
         if any(alert.returns and alert.returns.lasting for alert in alerts):
             return [self._update(group, open_alerts, STAYS_DOWN, at, "paged")]
         return [returned]
@@ -218,7 +235,7 @@ class IncidentGroups:
             # The closed incident stays on record for its other services.
             events = self._new_incident(Detection(AlarmSignal.WATCH, RETURNED, at, details), alerts[0])
             incident = events[-1].incident
-        # The services that recovered together also return together.
+        # If other services of the closed incident return later, they must join this open incident.
         for service, resolution in self.state.resolved.items():
             if resolution.incident_id == closed_id:
                 self.state.resolved[service] = Resolution(incident.id, resolution.at)
@@ -228,19 +245,22 @@ class IncidentGroups:
     # --- Open incidents ---
 
     def _follow(self, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
-        """Return an event if an open incident's alerts differ from its parts."""
+        """Compare an open incident with its open alerts, and return the event that brings it up to date, if any."""
         if not alerts:
+            # After an upgrade, another incident may hold this incident's alert. Both then close together.
             if group.follows in self.state.open:
                 return []
             return [self._close(group, at, self._end_reason(group))]
 
         before = {part.service: part for part in group.incident.affected if part.state != "recovered"}
         after = {alert.service: affected_service(alert) for alert in alerts}
+        # A return has lasted long enough to page.
         if any(_lasting_return(part) > _lasting_return(before[service]) for service, part in after.items()):
             return [self._update(group, alerts, STAYS_DOWN, at, "paged")]
         # A chronic failure has grown from a ticket into a page.
         if alerts[0].severity == "page" and group.incident.severity != "page":
             return [self._update(group, alerts, alerts[0].reason, at, "paged")]
+        # A service that has fired has now recovered, or fails in another scope or at other checks.
         if any(part.was_due and _has_moved_or_ended(part, after.get(service)) for service, part in before.items()):
             return [self._update(group, alerts, "changed", at)]
         # Triage and delivery must learn of any other change too, but it is not worth an entry in the timeline.
@@ -277,7 +297,11 @@ class IncidentGroups:
     # --- Alerts that end ---
 
     def _record_end(self, alert: Alert, at: float) -> list[IncidentEvent]:
-        """Move an alert to its incident's ended ones. An outage that had no incident gets one that is closed already."""
+        """Move an alert that has ended to its group's ``ended`` list.
+
+        An outage that ended without an incident gets an incident that is closed already, so that it is on record. It
+        was either a blip, which is too short to page, or its results arrived too late for a page.
+        """
         if alert.incident_id in self.state.open:
             group = self.state.open[alert.incident_id]
             group.ended = [old for old in group.ended if old.service != alert.service]
@@ -289,14 +313,16 @@ class IncidentGroups:
             return []
         if alert.end_reason == BLIP:
             return [self._record_past_outage(alert, AlarmSignal.WATCH, BLIP, at)]
-        # One that fired and ended within a single batch of results was over before anybody could be paged, too.
+        # An outage that fired and ended within a single batch of results also counts as learned late, because it was
+        # over before anybody could be paged.
         if alert.end_reason == LEARNED_LATE or alert.has_fired:
             return [self._record_past_outage(alert, AlarmSignal.TICKET, LEARNED_LATE, at)]
         return []
 
     def _update_flapping_rule(self, alert: Alert, incident_id: str, at: float) -> None:
         """Decide from an alert that has ended whether its service's next outage is a return."""
-        # A ticket, or a blip that another service's page has named, changes nothing.
+        # Only an outage that has fired matters here. A ticket does not, and neither does a short failure that was
+        # merely named in another service's page.
         if alert.kind != "outage" or not alert.has_fired:
             return
         status = self._triage.alert(incident_id, alert.service)
@@ -304,10 +330,11 @@ class IncidentGroups:
         if was_announced and alert.end_reason == RECOVERED:
             self.state.resolved[alert.service] = Resolution(incident_id, at)
         else:
-            # Nobody heard of this outage, or somebody resolved it by hand. The next one pages as a first.
+            # Nobody heard of this outage, or somebody resolved it by hand. The service's next outage pages as usual.
             self.state.resolved.pop(alert.service, None)
 
     def _record_past_outage(self, alert: Alert, signal: AlarmSignal, reason: str, at: float) -> IncidentEvent:
+        """Open and at once close an incident for an outage that is over, and return the closing event."""
         # The id needs the service, because several services may have the same scope, such as a shared address.
         key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
         opened = open_incident(Detection(signal, reason, alert.started_at, self._details([], [alert]), key=key))
@@ -338,12 +365,17 @@ class IncidentGroups:
         self.state.closed[event.incident.id] = event.incident
         return event
 
-    # --- False alarms of a centre that had lost its own network ---
+    # --- False alarms after a loss of the network ---
 
     def retract_open(
         self, cut_off: CutOff, false_alerts: Iterable[Alert], alerts: Iterable[Alert], at: float
     ) -> list[IncidentEvent]:
-        """Take the alerts of a cut-off out of the open incidents. One that has no other ``alerts`` is a false alarm."""
+        """Take the false alerts of a cut-off out of the open incidents.
+
+        A *cut-off* is a time in which the centre, the machine that runs the alarm engine, had lost its network, so that
+        its own probes failed. ``alerts`` are the open alerts that are real. An incident that is left without any real
+        alert, open or ended, closes as a false alarm.
+        """
         false_members = by_incident(false_alerts)
         real_members = by_incident(alerts)
         events = []
@@ -354,6 +386,7 @@ class IncidentGroups:
             for alert in false:
                 self.state.resolved.pop(alert.service, None)
             group.ended = [alert for alert in group.ended if not alert.began_in(cut_off)]
+            # A false alert may have replaced a real, earlier outage of its service. That outage is put back.
             group.ended += [earlier_outage(alert) for alert in false if alert.earlier]
             if name in real_members:
                 events.append(self._update(group, real_members[name], "changed", at))
@@ -369,7 +402,7 @@ class IncidentGroups:
             if event := without_false_parts(incident, cut_off, at):
                 self.state.closed[name] = event.incident
                 events.append(event)
-        # A real outage after a false alarm is no return.
+        # A real outage after a false alarm must page as usual, and not count as a return.
         corrected = {event.incident.id for event in events}
         resolved = self.state.resolved
         self.state.resolved = {name: each for name, each in resolved.items() if each.incident_id not in corrected}
@@ -388,6 +421,8 @@ class IncidentGroups:
         group = Group(adopted)
         self.state.open[incident.id] = group
         for alert in alerts:
+            # An older release could have several incidents for one service. If another of them has taken the service's
+            # alert, this incident stays open for as long as that one does.
             if alert.incident_id in self.state.open:
                 group.follows = alert.incident_id
         group.add([alert for alert in alerts if alert.incident_id is None], {})
@@ -395,7 +430,7 @@ class IncidentGroups:
 
 
 def _lasting_return(part: AffectedService) -> int:
-    """Return the number of a service's latest return that has lasted, or 0 if none has."""
+    """Return which of a service's returns was the latest to last long enough to page: 1 for the first, 0 for none."""
     return part.returns.lasting if part.returns else 0
 
 

@@ -1,4 +1,9 @@
-"""Remember a service's recent downtime and its short outages, which decide when it pages (pure)."""
+"""Remember a service's recent downtime and its short outages, which decide when it pages (pure).
+
+A service pages once its recent downtime reaches its ``page_after``. An outage that ends before that is a *blip*. Blips
+add up: with a ``page_after`` of 60 s, two outages of 40 s within ten minutes page during the second. A service that has
+had a short outage in the last 30 days may also get a longer ``page_after`` (:mod:`fivenines_core.model.page_after`).
+"""
 
 import msgspec
 
@@ -16,15 +21,15 @@ class OutageHistory(msgspec.Struct, array_like=True):
     """The outages of one service."""
 
     spans: list[Span] = []
-    """The recent times in which a target was down and that count towards a page, in order and without overlap."""
+    """The start and end of each recent downtime that counts towards a page, in order and without overlap."""
     counted_from: Timestamp = NEVER
     """Downtime before this has been dealt with, by a page or by an operator."""
     short_outages: list[Timestamp] = []
     """The ends of outages of under two minutes."""
     recorded_until: Timestamp = NEVER
-    """The end of the latest outage of any length."""
+    """The end of the latest outage of any length. Other modules read it to avoid reporting the same outage twice."""
     announced: list[Span] = []
-    """The latest few outages that were no blips."""
+    """The start and end of the latest few outages that were not blips."""
 
     @property
     def latest_downtime(self) -> float:
@@ -35,7 +40,10 @@ class OutageHistory(msgspec.Struct, array_like=True):
         return end - start
 
     def add_downtime(self, start: float, end: float) -> Span:
-        """Add a time in which a target was down, and return the span that it has become a part of."""
+        """Add a time in which a check was down, merge it with the spans that it overlaps, and return the result.
+
+        Spans that ended more than ten minutes earlier are dropped.
+        """
         start = max(start, self.counted_from)
         merged_start = start
         merged_end = end
@@ -56,21 +64,29 @@ class OutageHistory(msgspec.Struct, array_like=True):
         return self.latest_downtime + earlier
 
     def add_outage(self, start: float, end: float, *, is_blip: bool, is_partial: bool) -> bool:
-        """Record a finished outage, and return whether it was short. Only a blip's downtime goes on counting."""
+        """Record a finished outage, and return whether it counts as a short outage.
+
+        A blip's downtime goes on counting towards the next page, but that of any other outage does not. A partial
+        outage, in which only some probes failed, never counts as short.
+        """
         self.recorded_until = max(self.recorded_until, end)
         if not is_blip:
             self.announced = [*self.announced, (start, end)][-KEPT_ANNOUNCED:]
             self._stop_counting_spans_until(end)
         if is_partial or end - start >= SHORT_OUTAGE_SECONDS:
             return False
-        # Of those that are old enough to count, only the latest matters.
+        # had_short_outage needs only one outage that is at least ten minutes old, so the latest of those is enough. All
+        # newer outages are kept, because they will reach that age later.
         old = [at for at in self.short_outages if at <= end - DOWNTIME_WINDOW_SECONDS]
         recent = self.short_outages[len(old) :]
         self.short_outages = [*old[-1:], *recent, end]
         return True
 
     def _stop_counting_spans_until(self, at: float) -> None:
-        """Drop the spans that began by ``at``. Later ones stay, because an outage that is learned of late precedes them."""
+        """Drop the spans that began by ``at``, and move ``counted_from`` past them.
+
+        Later spans stay. If delayed results reveal an outage that ended at 12:00, a blip at 12:05 still counts.
+        """
         later = []
         for start, end in self.spans:
             if start <= at:
@@ -80,11 +96,14 @@ class OutageHistory(msgspec.Struct, array_like=True):
         self.spans = later
 
     def was_announced(self, start: float, end: float) -> bool:
-        """Return whether a recent outage that was no blip overlaps this time."""
+        """Return whether a recent outage that was not a blip overlaps the time from ``start`` to ``end``."""
         return any(since < end and start < until for since, until in self.announced)
 
     def forget(self, since: float, until: float) -> None:
-        """Forget the outages that began in this time, so that others in it can be recorded."""
+        """Forget the outages that began between ``since`` and ``until``, because they were false alarms.
+
+        ``counted_from`` and ``recorded_until`` move back, so that a real outage in that time can still be recorded.
+        """
 
         def is_inside(at: float) -> bool:
             return since <= at < until

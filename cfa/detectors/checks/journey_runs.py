@@ -1,6 +1,7 @@
-"""Remember the step times of each journey's latest run, for the service's page (pure).
+"""Remember the step times of each journey's latest run, for the service's web page (pure).
 
-They decide nothing, so snapshots leave them out: after a restart, the next run brings them back.
+A *journey* is a check that makes several requests in a row, its steps. The step times are only displayed, so they are
+not saved with the engine's state: after a restart, the next run brings them back.
 """
 
 from collections.abc import Container, Iterable
@@ -19,7 +20,7 @@ class JourneyRuns:
         self._latest: dict[str, JourneyRun] = {}
 
     def record(self, check: str, location: str, observations: Iterable[Observation], now: float) -> None:
-        """Keep the newest of the observations that have steps. A spool may deliver older ones later."""
+        """Keep the newest of the observations that have steps. Delayed results may arrive after newer ones."""
         if check not in self._checks:
             return
         for observation in observations:

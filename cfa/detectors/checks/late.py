@@ -1,7 +1,12 @@
-"""Find the outages in results that arrived late, for example after the centre was away (pure).
+"""Find the outages in results that arrived late, for example after the alarm engine was unreachable (pure).
 
-Spools arrive one location after another, so the latest votes say nothing about the past. Each location's runs of late
-failures are kept until the others have caught up, and the locations then vote on each moment.
+A canary keeps the results that it cannot deliver in a queue, its *spool*. Spools arrive one location after another:
+Paris may deliver the whole of 12:00 to 12:30 before London delivers 12:00. Comparing the locations' latest results,
+their *votes*, would then miss an outage that both saw at 12:10.
+
+So each location's *runs* of consecutive failures are kept until the other locations have caught up. There was an outage
+wherever the runs of enough locations, a quorum, overlap. Runs are kept for each *target*, which is one check at one
+address.
 """
 
 from collections.abc import Container, Iterator, Sequence
@@ -25,7 +30,10 @@ WAIT_SECONDS = 60.0
 """The longest wait for another location's spool, after the latest late failure has arrived."""
 MAX_RUNS = 500
 HINDSIGHT_SECONDS = 600.0
-"""For this long, late results that a known outage covers are kept, because that one may prove to be a false alarm."""
+"""For this long, late runs are kept even though a known outage covers them.
+
+If the known outage proves to be a false alarm, these runs may still show a real outage.
+"""
 NOT_YET = inf
 """The end of a run or an outage that is not known to have ended."""
 
@@ -40,14 +48,18 @@ class FailureRun(msgspec.Struct):
     until: Timestamp
     """The start of its last failed probe."""
     up_at: Timestamp = NOT_YET
-    """Its end."""
+    """When the run ended: at the next success, or when the results stopped."""
     up_host: str = ""
     """The host whose success ended it. Empty if the results merely stopped."""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
 
 
 class LateOutage(NamedTuple):
-    """A time in which enough locations failed: from ``started_at``, and at least until ``proven_until``."""
+    """A time in which enough locations failed, according to these ``runs``.
+
+    Failed probes prove it from ``started_at`` to ``proven_until``. ``ended_at`` is when the service was up again, or
+    ``NOT_YET``.
+    """
 
     started_at: float
     proven_until: float
@@ -60,11 +72,11 @@ class LateOutage(NamedTuple):
         return self.ended_at != NOT_YET
 
     def is_blip(self, votes: ServiceVotes, now: float) -> bool:
-        """Return whether it was too short for a page."""
+        """Return whether the outage was a *blip*: too short for a page."""
         return self.proven_until - self.started_at < votes.page_after(now)
 
     def is_known(self, votes: ServiceVotes, open_alert: Alert | None, now: float) -> bool:
-        """Return whether the open alert or a recorded outage covers it."""
+        """Return whether the service's open alert or one of its recorded outages already covers this outage."""
         if open_alert is not None and open_alert.started_at < self.ended_at:
             return True
         if not self.has_ended:
@@ -75,7 +87,7 @@ class LateOutage(NamedTuple):
         return self.is_blip(votes, now) and self.started_at < votes.history.recorded_until
 
     def merged_with(self, later: "LateOutage") -> "LateOutage":
-        """Return one outage for it and a later one that overlaps it."""
+        """Return a single outage that covers this outage and a later, overlapping one."""
         further_runs = (run for run in later.runs if run not in self.runs)
         return LateOutage(
             started_at=self.started_at,
@@ -85,7 +97,7 @@ class LateOutage(NamedTuple):
         )
 
     def as_alert(self, votes: ServiceVotes, now: float) -> Alert:
-        """Return it as an alert that has ended. If it has not, the alert covers the part that is proven."""
+        """Return the outage as an alert that has ended. If the outage goes on, the alert ends at ``proven_until``."""
         ended_at = self.ended_at if self.has_ended else self.proven_until
         alert = Alert(
             service=votes.service.name,
@@ -107,6 +119,7 @@ class LateOutage(NamedTuple):
     def _share(self, check: str, results: ServiceResults) -> float:
         """Return the share of a check's addresses that failed."""
         failed = {run.target.address for run in self.runs if run.target.check == check}
+        # A failure without an address is a failure of the check's only address, or of the DNS lookup for all.
         if NO_ADDRESS in failed:
             return 1.0
         addresses = results.checks[check].targets.keys() - {NO_ADDRESS}
@@ -114,18 +127,21 @@ class LateOutage(NamedTuple):
 
 
 class LateResults(msgspec.Struct):
-    """The runs of one service that still wait for a vote."""
+    """The runs of failures of one service that have yet to be compared between locations."""
 
     runs: list[FailureRun] = []
     arrived_at: Timestamp = NEVER
     """When the latest late failure arrived."""
     recorded: list[Span] = []
-    """The known outages whose downtime has been completed from these runs."""
+    """The start and end of each known outage that ``_complete_downtime`` has passed on, so that it does so once."""
 
     # --- Collecting runs ---
 
     def add_failure(self, failure: Failure, results: ServiceResults, now: float, *, is_late: bool) -> None:
-        """Add a failure that ``results`` has recorded to its run. Only a late one starts a run."""
+        """Add a failure to its location's run. Only a late failure starts a new run.
+
+        The caller must have recorded the failure in ``results`` first.
+        """
         at = failure.example.at
         run = self._latest(failure.target, failure.location)
         # A gap in the results ends a run, because unwatched time is not downtime.
@@ -153,7 +169,7 @@ class LateResults(msgspec.Struct):
         return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)
 
     def retract(self, locations: Container[str], cut_off: CutOff) -> None:
-        """Forget the runs that began at these locations while they were cut off."""
+        """Forget the runs that began at these locations while they had lost their own network."""
         self.runs = [
             run for run in self.runs if not (run.location in locations and cut_off.since <= run.since < cut_off.until)
         ]
@@ -187,14 +203,18 @@ class LateResults(msgspec.Struct):
         self.runs = kept
 
     def _complete_downtime(self, outage: LateOutage, votes: ServiceVotes, now: float) -> None:
-        """Hand over a known outage's downtime, once. The results that came on time may have shown only a part of it."""
+        """Queue a known outage for the uptime record, once.
+
+        The results that came on time may have shown only a part of its downtime. The detector takes the outage from
+        ``votes.late_downtime``, and records the rest.
+        """
         span = (outage.started_at, outage.ended_at)
         if span not in self.recorded:
             self.recorded.append(span)
             votes.late_downtime.append(outage.as_alert(votes, now))
 
     def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
-        """Return the outages in order. Those of several targets that overlap are one."""
+        """Return the outages in order of their start. Overlapping outages of several targets are merged."""
         found: list[LateOutage] = []
         for key in dict.fromkeys(run.target for run in self.runs):
             if target := results.get(key):
@@ -207,7 +227,8 @@ class LateResults(msgspec.Struct):
                 merged[-1] = merged[-1].merged_with(outage)
             else:
                 merged.append(outage)
-        # Only late runs have counts. An outage without any was seen on time, and the usual rule has dealt with it.
+        # Only late runs count their failures. An outage without a late run was seen on time, and
+        # cfa.detectors.checks.outage has dealt with it.
         return [outage for outage in merged if any(run.counts.failures for run in outage.runs)]
 
 
@@ -237,7 +258,10 @@ def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[FailureRu
 
 
 def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:
-    """Yield an outage for each start of a run at which enough of the locations that were probing then failed."""
+    """Yield an outage for each moment at which a run began and a quorum of locations were failing.
+
+    The quorum is taken among the locations that were probing at that moment.
+    """
     for start in sorted({run.since for run in runs}):
         down = tuple(run for run in runs if run.since <= start < run.up_at)
         probing = {location for location, vote in target.votes.items() if _was_probing(vote, start)}
@@ -246,11 +270,14 @@ def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Ite
         if len(down) < needed:
             continue
         proven_until = nth_latest((run.until for run in down), needed)
-        # As with results that are on time, one failure of each location proves no outage.
+        # The failures must go on past the start. A single failure at each location proves no outage.
         if proven_until > start:
             yield LateOutage(start, proven_until, nth_latest((run.up_at for run in down), needed), down)
 
 
 def _was_probing(vote: Vote, at: float) -> bool:
-    """Return whether a location had results at this time: since its latest gap, or before it."""
+    """Return whether a location had results at this time.
+
+    Its latest gap in results lasted from ``paused_at`` to ``resumed_at``, and its latest result is from ``last_at``.
+    """
     return vote.resumed_at <= at <= vote.last_at or at < vote.paused_at

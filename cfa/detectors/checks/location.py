@@ -1,7 +1,10 @@
-"""Decide when a location that alone cannot reach a service gets a ticket, and when that ends (pure).
+"""Decide when a location that alone cannot reach a service gets a ticket, and when that ticket ends (pure).
 
-It opens once one of the location's hosts has failed for ``page_after``, but at least 30 s, while the service works
-elsewhere. It ends once the recovery is confirmed on all of the location's hosts.
+A *location* is a place from which one or more hosts probe. A *target* is one check at one address. A *vote* holds the
+latest results for a target, either of a whole location or of one of its hosts.
+
+The ticket opens once one of the location's hosts has failed for the service's ``page_after``, but at least 30 s, while
+the service works elsewhere. It ends once the recovery is confirmed on all of the location's hosts.
 """
 
 import msgspec
@@ -21,7 +24,7 @@ class LocationRule(msgspec.Struct, array_like=True):
     alerts: dict[str, Alert] = {}
 
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
-        """Apply the votes on a target, which have just been counted."""
+        """Open or continue an alert for each location with a host that fails at a target that is up."""
         # Unless the service is known to work elsewhere, the failure is an outage, or may yet become one.
         if target.is_down or target.up_since is None:
             return
@@ -33,7 +36,8 @@ class LocationRule(msgspec.Struct, array_like=True):
     def _follow_host(
         self, votes: ServiceVotes, key: TargetKey, target: Target, location: str, host: Vote, *, now: float
     ) -> None:
-        # Its failures during an outage, or before an operator resolved its ticket, do not count.
+        """Add a failing host to its location's alert, and fire the alert once the host has failed for long enough."""
+        # The host's failures do not count if they came during an outage, or before an operator resolved the ticket.
         since = max(host.failing_since, target.down_until, votes.history.counted_from)
         if host.failed_at <= since or not votes.is_current(key.check, host.failed_at, now):
             return
@@ -46,11 +50,13 @@ class LocationRule(msgspec.Struct, array_like=True):
         has_lasted = host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.page_after(now))
         if alert.has_fired or not has_lasted:
             return
-        # After a gap, the others' failures may still be in their spools. Only a recent success shows that they work.
+        # After a gap in reporting, other locations may have failures that they have yet to deliver. Only a recent
+        # success shows that the service works elsewhere.
         timing = votes.results.timing(key.check)
         if not _has_succeeded(target, since=max(since, now - timing.overdue_seconds)):
             return
         if target.votes[location].outvotes(host, timing, votes.environment.attendance.is_host_living):
+            # The remark appears in the ticket, and points to the host rather than to the whole location.
             alert.note = f"host {host.host} fails, but another host in {location} succeeds"
         votes.fire(alert, "minority_of_locations")
 
@@ -66,10 +72,12 @@ class LocationRule(msgspec.Struct, array_like=True):
 
 
 def _has_succeeded(target: Target, since: float) -> bool:
+    """Return whether the latest result of any location is a success from ``since`` or later."""
     return any(vote.is_up and vote.good_at >= since for vote in target.votes.values())
 
 
 def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> None:
+    """End a location's alert if its hosts have recovered, or no longer probe the failing targets."""
     targets = votes.targets(alert.targets)
     hosts: list[tuple[Vote, Timing]] = []
     for key, target in targets.items():

@@ -1,4 +1,9 @@
-"""Sum up a service's latest results for those that need it, whether or not it has an incident yet (pure)."""
+"""Sum up a service's latest results for the services that depend on it (pure).
+
+If shop needs db, and db is under maintenance, :mod:`cfa.incidents.followers` uses this summary of db to decide whether
+the maintenance explains a failure of shop. The summary comes from the results themselves, because db may have no
+incident yet. A *target* is one check at one address, and its *votes* are the latest results of each location.
+"""
 
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
@@ -8,7 +13,11 @@ from fivenines_core.wire.marks import NEVER
 
 
 def as_needed(monitor: ServiceMonitor) -> NeededService:
-    """Return each target's latest failure, which ends with a good result or when nobody probes it any more."""
+    """Return when a service last failed, when it was last healthy, and how long a new failure may take to show.
+
+    The failures are the start and end of each target's latest outage. The service was last healthy at the oldest of its
+    checks' latest successes.
+    """
     failures = []
     healthy_at_by_check: dict[str, float] = {}
     lag_seconds = 0.0
@@ -18,12 +27,17 @@ def as_needed(monitor: ServiceMonitor) -> NeededService:
             failures.append((target.down_from, _end_of_failure(target, timing)))
         good_at = max((vote.good_at for vote in target.votes.values()), default=NEVER)
         healthy_at_by_check[key.check] = max(good_at, healthy_at_by_check.get(key.check, NEVER))
-        # A target must fail twice before it counts as down.
+        # A target must fail twice before it counts as down. The first result takes up to overdue_seconds, and the
+        # second up to another interval and timeout.
         lag_seconds = max(lag_seconds, timing.overdue_seconds + timing.interval_seconds + timing.timeout_seconds)
     return NeededService(failures, min(healthy_at_by_check.values(), default=NEVER), lag_seconds)
 
 
 def _end_of_failure(target: Target, timing: Timing) -> float:
+    """Return when a target's latest outage ended: at its recovery, or when its last failure is too old to count.
+
+    For a target that is still down and still probed, that time lies in the future.
+    """
     unknown_from = target.down_until + timing.unknown_seconds
     if target.is_down:
         return unknown_from

@@ -1,7 +1,8 @@
-"""Recognise a service that fails a part of its probes without being down (pure).
+"""Recognise a service that fails some of its probes without being down (pure).
 
-:class:`RecentResults` finds high rates within seconds, by a fixed rule. :class:`ChronicTest` finds low rates, by a
-sequential test.
+:class:`RecentResults` finds a *partial failure*, a high rate of failures, within seconds by a fixed rule.
+:class:`ChronicTest` finds a *chronic* failure, a low rate that lasts, by a statistical test that is updated with each
+failure.
 """
 
 from collections import Counter
@@ -15,18 +16,28 @@ from cfa.statistics.evidence import CEILING, alternatives
 from fivenines_core.wire.marks import Timestamp
 
 SPANS = 3
-"""A partial failure needs a failure in each of this many spans of time in a row."""
+"""A partial failure needs a failed probe in each of this many consecutive periods, which are called *spans*.
+
+With spans of 10 s, each third of the last 30 s must hold a failure. A single short burst therefore does not count.
+"""
 MIN_PARTIAL_RATIO = 0.05
 MIN_PARTIAL_FAILURES = 4
-"""One more than the spans need: at one probe a second, a rate of 0.5 % would fill three spans by chance every few days."""
+"""The least number of failures in those spans together.
+
+Three would be too few: at one probe a second, a failure rate of 0.5 % would put a failure into each of three spans by
+chance every few days.
+"""
 
 KEPT_FAILURES = 20
+"""The number of latest failures that the chronic test keeps to estimate the failure rate."""
 FAILURES_TO_OPEN = 5
 """The number of latest failures from which the rate is estimated when an alert opens."""
 PAGE_BURN_RATE = 14.4
 """A chronic fault pages if it spends the error budget this many times too fast: 2 % of it in an hour."""
 CLEAN_SECONDS = 3_600.0
+"""A chronic fault is over only after at least this long without a failure."""
 MAX_CLEAN_SECONDS = 86_400.0
+"""After this long without a failure, a single success is enough to end a chronic fault."""
 EXPECTED_FAILURES = 7.0
 """A chronic fault is over once this many failures would have been expected, and none came: a chance of 0.1 %."""
 
@@ -67,7 +78,11 @@ class RecentResults(msgspec.Struct):
         return sum(counts.successes + counts.failures for counts in self.seconds if counts.second >= floor(at))
 
     def partial_failure_since(self, at: float, span_seconds: float) -> float | None:
-        """Return the first failure's second if 5 % of the probes failed, some in each of the last three spans."""
+        """Return the second in which a partial failure began, or None if there is none at ``at``.
+
+        In the last three spans of ``span_seconds``, at least four probes and 5 % of all probes must have failed, and
+        each span must hold a failure.
+        """
         now = floor(at)
         recent = [counts for counts in self.seconds if 0 <= now - counts.second < SPANS * span_seconds]
         failures = sum(counts.failures for counts in recent)
@@ -82,7 +97,7 @@ class RecentResults(msgspec.Struct):
 
 
 class IsolatedFailure(NamedTuple):
-    """A failure that no outage followed, with the number of successes since the one before."""
+    """A failure that no outage followed, with the number of successes since the previous isolated failure."""
 
     at: Timestamp
     location: str
@@ -90,18 +105,20 @@ class IsolatedFailure(NamedTuple):
 
 
 class ChronicTest(msgspec.Struct, array_like=True):
-    """A sequential test of whether a service's planned probes fail more often than its objective allows.
+    """A sequential test of whether a service's probes fail more often than its objective allows.
 
     It is the mixture Shiryaev–Roberts test of :mod:`cfa.statistics.evidence`. It keeps a score for each of several
-    suspected failure ratios. Each probe adds 1 to a score, and then multiplies it by how much likelier its result is
-    under that ratio than under the allowed one. The mean score is the evidence.
+    suspected failure ratios. Each probe adds 1 to a score, and then multiplies the score by how much likelier the
+    probe's result is under the suspected ratio than under the allowed ratio. The mean score is the evidence.
 
-    It counts only isolated failures, because the failures of one blip are not independent.
+    The test needs independent results. It therefore counts only probes on the regular schedule, not retries, and only
+    isolated failures, not those of a short outage.
     """
 
     successes: int = 0
-    """The successes since the latest failure. They are applied to the scores together with the next."""
+    """The successes since the latest failure. The caller counts them here, and ``add_failure`` applies them."""
     scores: list[float] = []
+    """One score for each suspected failure ratio. The list is empty until the first failure."""
     failures: list[IsolatedFailure] = []
     """The latest ``KEPT_FAILURES``."""
 
@@ -119,7 +136,10 @@ class ChronicTest(msgspec.Struct, array_like=True):
         return sum(self.scores) / len(self.scores)
 
     def failure_ratio(self, latest: int = KEPT_FAILURES) -> float:
-        """Return the failure ratio between the first and the last of the latest failures; 0 if there is only one."""
+        """Return the failure ratio over the ``latest`` so many failures, or 0 if there are fewer than two.
+
+        The first of these failures only marks the start of the period, and is not counted.
+        """
         after_first = self.failures[-latest:][1:]
         if not after_first:
             return 0.0
@@ -127,7 +147,11 @@ class ChronicTest(msgspec.Struct, array_like=True):
         return len(after_first) / (len(after_first) + successes)
 
     def deserves_page(self, allowed: float, latest: int, voters: int, quorum: int | None) -> bool:
-        """Return whether the latest failures spend the budget fast, and come from enough locations."""
+        """Return whether the ``latest`` so many failures spend the budget fast, and come from enough locations.
+
+        ``allowed`` is the failure ratio that the objective allows. ``voters`` is the number of locations with a current
+        result, and ``quorum`` how many of them must see failures; None means a majority.
+        """
         by_location = Counter(failure.location for failure in self.failures[-latest:])
         # A location counts if it has at least a quarter of the worst one's failures. A stray failure is not enough.
         involved = sum(4 * count >= max(by_location.values()) for count in by_location.values())
@@ -135,7 +159,10 @@ class ChronicTest(msgspec.Struct, array_like=True):
         return burns_fast and involved >= locations_needed(voters, quorum)
 
     def is_clean(self, quiet_seconds: float) -> bool:
-        """Return whether an hour without failure had enough successes to show that the failure ratio has fallen."""
+        """Return whether a chronic fault is over, after ``quiet_seconds`` without a failure.
+
+        That takes an hour, and enough successes to show that the failure ratio has fallen: 700 after a ratio of 1 %.
+        """
         if quiet_seconds < CLEAN_SECONDS or self.successes == 0:
             return False
         ratio = self.failure_ratio()

@@ -1,4 +1,8 @@
-"""Record what uptime is computed from: when each service was watched, and its outages (pure)."""
+"""Record what uptime is computed from: when each service was watched, and its outages (pure).
+
+A service is *watched* while canaries, the processes that probe, deliver results for it. A *span* is a start and an end.
+A *stretch* is a span of downtime, with the *share* of the service that was down in it.
+"""
 
 from collections.abc import Iterable
 from math import ceil, floor, inf
@@ -18,13 +22,14 @@ from fivenines_core.wire.series import CutOff
 RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
 MEMORY_SECONDS = 91 * 86_400.0
-"""Outages stay in memory for the status page's days. Reports read older ones from the database."""
+"""Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
 
 
 class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
-    """One outage, blip or chronic failure of a service, which these canary ``hosts`` saw.
+    """The downtime of one alert: an outage, a blip that was too short to page, or a lasting low rate of failures.
 
-    ``scope`` names the check, address or zone to which it was limited, and ``summary`` says how it failed.
+    ``scope`` names the check, address or zone to which it was limited, and ``summary`` says how the service failed.
+    ``hosts`` are the canary hosts that saw an outage; they tell whether a loss of the network explains it.
     """
 
     id: str
@@ -47,26 +52,34 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
 class WatchedTime(msgspec.Struct):
     """The times in which each service was watched. Unwatched time counts neither as uptime nor as downtime.
 
-    A service was watched where its own spans meet those in which any canary was running. Its own spans continue through
-    a stop, so that a restart adds one span and not one for each service.
+    A service was watched at the times that lie both in its spans in ``services`` and in ``running``. If all canaries
+    stop from 12:00 to 12:10, only ``running`` gets a gap, and each service's span continues through it. A restart thus
+    adds one span, and not one for each service.
     """
 
     running: list[Span] = []
     """The times in which any canary was running."""
     services: dict[str, list[Span]] = {}
-    """Each service's own spans. A renamed service's are merged with those under its new name, when they are loaded."""
+    """The spans in which each service had results, by the service's name."""
     estimated_until: Timestamp = NEVER
-    """The last result before this record began, as after an upgrade. Earlier uptime is estimated from the ledger."""
+    """The time of the last result before this record began, for example at an upgrade.
+
+    :mod:`cfa.services.book` estimates the uptime before then from the collector's counts of probes.
+    """
 
     def keep(self, start: float, end: float) -> None:
-        """Forget all other times."""
+        """Forget all times before ``start`` and after ``end``."""
         self.running = clip(self.running, start, end)
         clipped = {name: clip(spans, start, end) for name, spans in self.services.items()}
         self.services = {name: spans for name, spans in clipped.items() if spans}
 
 
 class UptimeRecorder:
-    """Snapshots hold ``watched``. The ended ``outages``, by service and id, are rows of the database."""
+    """Records watched time and ended outages.
+
+    ``watched`` is saved in the engine's snapshots. The ``outages``, by service and id, are saved as rows of the
+    database, for which the engine collects them with :meth:`take_unsaved`.
+    """
 
     def __init__(self, inventory: Inventory) -> None:
         self._checks = {
@@ -87,7 +100,8 @@ class UptimeRecorder:
         settings = self._checks.get(check, UNLISTED_CHECK)
         running = self.watched.running
         running_since, _ = running[-1]
-        # The result comes from a spool, so its canary went on while the centre was away. That time was watched too.
+        # The probe is from before the reports resumed. Its canary therefore went on probing while it could not deliver
+        # its results, and that time was watched too.
         if at < running_since:
             seconds = min(settings.interval_seconds, INTERVAL_SECONDS)
             insert(running, at, min(now, at + seconds), max_gap=BLIND_SECONDS)
@@ -101,7 +115,10 @@ class UptimeRecorder:
             insert(spans, at, overdue_at, max_gap=BLIND_SECONDS)
 
     def _continues(self, span: Span, at: float) -> bool:
-        """Return whether a result at this time belongs to a service's span. A stop of all canaries does not end one."""
+        """Return whether a result at ``at`` prolongs a service's span.
+
+        It does if the gap since the span's end is short. Time in which no canary ran does not count towards the gap.
+        """
         start, end = span
         if at < start:
             return False
@@ -120,12 +137,17 @@ class UptimeRecorder:
         self._unsaved.append(outage)
 
     def record_late(self, late: RecordedOutage, open_outages: Iterable[RecordedOutage]) -> None:
-        """Add the part of an outage from late results that is not on record, under the incident that overlaps it."""
+        """Add the downtime that delayed results have revealed, as far as it is not on record yet.
+
+        If 12:00 to 12:05 is on record and ``late`` lasts from 12:00 to 12:08, then 12:05 to 12:08 is added, under the
+        incident of the known outage.
+        """
         known = (*open_outages, *self.outages.get(late.service, {}).values())
         overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
         incident = overlapping[0].incident if overlapping else None
         recorded = [stretch for outage in overlapping for stretch in outage.stretches]
         for stretch in late.stretches:
+            # A time is on record only if it was recorded with at least the same share.
             covered = union(each.span for each in recorded if each.share >= stretch.share)
             missing = tuple(Stretch(start, end, stretch.share) for start, end in subtract([stretch.span], covered))
             if missing:
@@ -144,20 +166,30 @@ class UptimeRecorder:
     # --- Corrections ---
 
     def record_loss(self) -> None:
-        """Give up the claim that the past is on record, because stored outages may be lost. It is then estimated."""
+        """Start the record afresh, because outages may have been lost from the database.
+
+        Uptime up to the latest report is estimated from now on. The outages that are still in memory are saved again.
+        """
         last_report_at = max((end for _, end in self.watched.running), default=NEVER)
         self.watched = WatchedTime(estimated_until=last_report_at)
         self._unsaved = self._all_outages()
 
     def retract(self, cut_off: CutOff) -> None:
-        """Take back the downtime that began with failures of a centre that was cut off."""
+        """Take back the downtime that began with the false failures of a cut-off, and keep what came after it.
+
+        A *cut-off* is a time in which the machine that runs the alarm engine had lost its network, so that its own
+        probes failed.
+        """
         for outage in self._all_outages():
             if any(cut_off.covers(host, outage.started_at) for host in outage.hosts):
                 real = tuple(stretch for stretch in outage.stretches if stretch.start >= cut_off.until)
                 self.record_outage(msgspec.structs.replace(outage, stretches=real))
 
     def prune(self) -> None:
-        """Forget what is old. Only running time ages it, so a clock that jumps ahead loses nothing."""
+        """Forget old spans and outages.
+
+        Age is measured in the time for which canaries have run, so a clock that jumps ahead loses nothing.
+        """
         self.watched.keep(self._start_of_last(RETENTION_SECONDS), inf)
         oldest = self._start_of_last(MEMORY_SECONDS)
         for outage in self._all_outages():
@@ -165,7 +197,7 @@ class UptimeRecorder:
                 del self.outages[outage.service][outage.id]
 
     def _start_of_last(self, running_seconds: float) -> float:
-        """Return the time since which canaries have run for so long, or ``NEVER`` if they have not."""
+        """Return the time since which canaries have run for ``running_seconds`` in all, or ``NEVER`` if for less."""
         for start, end in reversed(self.watched.running):
             if end - start >= running_seconds:
                 return end - running_seconds

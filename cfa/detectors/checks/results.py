@@ -1,4 +1,11 @@
-"""Keep the latest results of one service's checks, by check, address and location (pure)."""
+"""Keep the latest results of one service's checks, by check, address and location (pure).
+
+A *target* is one check at one address. Each location that probes a target has a *vote* on it, which holds that
+location's latest results. A *subject* names the check, address and location that a result is about.
+
+Results that name no address go to the target ``NO_ADDRESS``. For a check with one address, those are all of its
+results. For a check with several addresses, they are its failed DNS lookups.
+"""
 
 from collections.abc import Callable, Collection, Iterator
 from typing import Literal, NamedTuple
@@ -17,10 +24,13 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)
 """The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""
 ROUNDS_UNTIL_RETIRED = 3
-"""An address is no longer in use if its check went this often through its other addresses without visiting it."""
+"""An address is *retired*, no longer in use, once its check has gone round its other addresses this many times."""
 
 FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
-"""A failure is ``outvoted`` if another host of its location succeeds meanwhile."""
+"""What a failure did to its location's vote: it started or continued a run of consecutive failures.
+
+It is ``outvoted``, and leaves the vote as it is, if another host of the same location succeeds meanwhile.
+"""
 
 
 class CheckResults(msgspec.Struct, array_like=True):
@@ -33,7 +43,7 @@ class CheckResults(msgspec.Struct, array_like=True):
     failure_seconds: float = 0.0
     """While it fails, how long its latest failed probe took."""
     addresses: tuple[str, ...] | None = None
-    """Its configured addresses. None if an older release stored it without them."""
+    """Its configured addresses, kept to notice a change. None if an older release stored the results without them."""
     moved_at: Timestamp = NEVER
     """When the configured addresses were last changed."""
 
@@ -41,8 +51,8 @@ class CheckResults(msgspec.Struct, array_like=True):
 class StillHealthy(NamedTuple):
     """The parts of a service that have only succeeded since an alert began.
 
-    ``checks`` have no failing address. ``addresses`` belong to the failing checks. ``locations`` reach the failing
-    targets.
+    ``checks`` are the checks that work at all of their addresses. ``addresses`` are the working addresses of the checks
+    that fail elsewhere. ``locations`` are the locations that still reach the failing targets.
     """
 
     checks: tuple[str, ...] = ()
@@ -76,7 +86,8 @@ class ServiceResults:
         settings = self._settings(check)
         results = self.checks.get(check) or CheckResults()
         interval = settings.interval_seconds
-        # Configured addresses are each probed in every interval. Those that come from DNS take turns.
+        # Configured addresses are each probed in every interval. A check with a single configured name may get several
+        # addresses from DNS. Those take turns, so each of three is probed only in every third interval.
         if settings.address_count == 1:
             interval *= max(1, len(results.targets))
         # On a canary that stalls, a probe can take longer than its timeout.
@@ -86,7 +97,7 @@ class ServiceResults:
     # --- Recording ---
 
     def record_duration(self, check: str, seconds: float) -> None:
-        """Record how long a check's latest failure took; 0 once it is healthy."""
+        """Record how long a check's latest failed probe took. The caller passes 0 once the check is healthy again."""
         self.checks[check].failure_seconds = seconds
 
     def record_successes(self, subject: Subject, host: str, second: float, count: int) -> None:
@@ -108,6 +119,7 @@ class ServiceResults:
         target = self._visit_target(subject, host, at, successes=0)
         vote = target.vote_of(subject.location, host)
         timing = self.timing(subject.check)
+        # A location with several hosts also keeps each host's own results, to see whether the hosts disagree.
         if vote.is_shared_with_other_hosts(host):
             own = vote.host_vote(host, at, timing)
             own.record_failure(at, timing)
@@ -119,16 +131,16 @@ class ServiceResults:
         return "continues_run" if was_down else "starts_run"
 
     def _note_host_and_gap(self, vote: Vote, check: str, host: str, at: float) -> None:
-        """Note who gives a vote's next result, and whether results were missing before it."""
+        """Record in a vote which host gave the result at ``at``, and any gap in the results before it."""
         vote.host = host
         gap = at - vote.last_at
-        # The first comparison only spares frequent checks the cost of the second.
+        # overdue_seconds always exceeds GRACE_SECONDS. The first comparison only saves computing the timing.
         if gap > GRACE_SECONDS and gap > self.timing(check).overdue_seconds:
             vote.resumed_at = at
             vote.paused_at = vote.good_at
 
     def _visit_target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
-        """Return the target of a result, creating it if it is new, and note that its address is in use."""
+        """Return the target of a result, creating it if it is new, and record that its address is in use."""
         if subject.check not in self.checks:
             self.checks[subject.check] = CheckResults(addresses=self._settings(subject.check).addresses)
         check = self.checks[subject.check]
@@ -138,6 +150,7 @@ class ServiceResults:
         target = check.targets[address]
         check.successes += successes
         target.zone = subject.zone
+        # _is_passed_over compares the two counts later, to see how often the check has succeeded elsewhere since.
         target.check_successes = check.successes
         # Any result at an address, even a failure, shows that the DNS lookup works.
         if address != NO_ADDRESS and NO_ADDRESS in check.targets:
@@ -158,18 +171,20 @@ class ServiceResults:
         return target.last_at < check.moved_at and self._has_moved(key.check, at)
 
     def _is_passed_over(self, check: CheckResults, target: Target, timing: Timing, at: float) -> bool:
-        """Return whether a check has gone through its other addresses several times without visiting this one.
+        """Return whether a check has gone through its other addresses several times without probing this target.
 
-        That is measured in their successes, since no time counts in which nothing was probed.
+        In one *round*, every location probes every address once. Rounds are counted by the check's successes and not by
+        the clock, so that a pause in probing retires no address.
         """
         successes_per_round = len(check.targets) * max(1, len(target.votes))
         rounds = (check.successes - target.check_successes) / successes_per_round
-        # Its probe may still be waiting for its timeout, and a restart may make it wait for a second one.
+        # A probe of this target may still be waiting for its timeout, or for a second timeout after a restart. The
+        # rounds that pass in that time do not count.
         rounds_in_flight = 2 * timing.timeout_seconds // timing.interval_seconds
         return rounds >= ROUNDS_UNTIL_RETIRED + rounds_in_flight and at - target.last_at > timing.unknown_seconds
 
     def record_moves(self, at: float) -> None:
-        """Note the checks whose configured addresses differ from those of their results."""
+        """Set ``moved_at`` for each check whose configured addresses have changed since its results were stored."""
         for name in self.checks.keys() & self._service.checks.keys():
             check = self.checks[name]
             addresses = self._settings(name).addresses
@@ -211,7 +226,10 @@ class ServiceResults:
     # --- Describing a failure ---
 
     def still_healthy(self, failing: Collection[TargetKey], since: float, now: float) -> StillHealthy:
-        """Return what is known to work besides the ``failing`` targets. Only a current success since then shows that."""
+        """Return what is known to work besides the ``failing`` targets.
+
+        A check, address or location works if it has had no failure since ``since``, and a recent success in that time.
+        """
         by_check: dict[str, list[Vote]] = {}
         by_address: dict[str, list[Vote]] = {}
         by_location: dict[str, list[Vote]] = {}
@@ -239,8 +257,13 @@ class ServiceResults:
         return StillHealthy(checks=working(by_check), addresses=working(by_address), locations=working(by_location))
 
     def scope_of(self, failing: Collection[TargetKey]) -> dict[str, str]:
-        """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``)."""
-        # A DNS lookup that works is not one more place at which the service is healthy.
+        """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``).
+
+        The scope names a zone, address or check only if it is the only one that fails, and the service has others. In a
+        scope, a check is called ``endpoint`` and an address ``router``.
+        """
+        # Leave out the targets that stand for a working DNS lookup. Otherwise a lookup would count as another, healthy
+        # address, and a failure of the only real address would seem to affect just a part of the service.
         zones = {key: target.zone for key, target in self.targets() if key in failing or not self._is_lookup(key)}
         zone = _only_one_of({zones[key] for key in failing if key in zones}, among=set(zones.values()))
         address = _only_one_of({key.address for key in failing}, among={key.address for key in zones})
@@ -261,7 +284,7 @@ class ServiceResults:
 
 
 def _only_one_of(failed: Collection[str | None], among: Collection[str | None]) -> str | None:
-    """Return the name that failed, if it is the only one among several."""
+    """Return the name in ``failed`` if exactly one has failed and ``among`` holds several names, or else None."""
     if len(failed) == 1 and len(among) > 1:
         return next(iter(failed))
     return None
