@@ -12,7 +12,8 @@ from cfa.messages.message import MessageContext
 def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[DestinationClient]:
     """Build the log destination and then the configured ones. Raises ``RuntimeError`` if a package is missing.
 
-    For ``is_stored``, see :class:`MessageContext`.
+    ``is_stored`` is False for a test page that bypasses the alarm engine. The console does not know such an incident,
+    so its messages link to the console's home page instead.
     """
     context = MessageContext(config.console_url, config.inventory, is_stored)
     clients = []
@@ -24,7 +25,12 @@ def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[Des
 
 
 def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
-    """Build the grouping and rate limit of each destination except the log."""
+    """Build a pacer for each destination except the log. A pacer groups messages and limits their rate.
+
+    A destination is read by "people" (a chat or mailbox), by a "pager" or by a "program". Only people can take several
+    incidents in one message (``can_batch``). A program must get every notification, whereas for the other two, the
+    waiting notifications about one incident may be merged into one (``can_condense``).
+    """
     return {
         name: Pacer(
             can_batch=settings.traits.reader == "people",

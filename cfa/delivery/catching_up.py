@@ -1,4 +1,12 @@
-"""Condense the notifications that have piled up for a destination that was away (pure)."""
+"""Condense the notifications that have piled up for a destination that was unreachable (pure).
+
+If a chat is down while an incident pages and is updated twice, it later gets one page with the current state instead of
+three messages.
+
+A notification of the kind "trigger" is a page. A notification also carries *events* for a pager such as PagerDuty, each
+of which opens, updates or closes one alert there. An incident can have two alerts in a pager, one for its page and one
+for its ticket, and an event's ``suffix`` says which of the two it changes.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,12 +15,16 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification, NotificationKind, PagerEvent
 
 STALE_SECONDS = 5.0
-"""A notification that has waited longer gives the duration at the time of sending."""
+"""A notification that has waited longer than this is dated anew, so that it states the outage's current duration."""
 _KINDS_BY_IMPORTANCE: tuple[NotificationKind, ...] = ("trigger", "ticket", "update", "resolve")
 
 
 def condensed(backlog: Sequence[Notification], at: float) -> Notification:
-    """Return one notification that stands for an incident's ``backlog``: its end, or else its state at ``at``."""
+    """Return one notification that replaces ``backlog``, the unsent notifications about one incident, oldest first.
+
+    If the incident is over, the result announces its end. Otherwise it describes the latest state. ``at`` is the time
+    of sending.
+    """
     last = backlog[-1]
     incident = _with_announced_recoveries(backlog)
     events = _net_events([event for notification in backlog for event in notification.events])
@@ -23,7 +35,11 @@ def condensed(backlog: Sequence[Notification], at: float) -> Notification:
 
 
 def _with_announced_recoveries(backlog: Sequence[Notification]) -> Incident:
-    """Return the latest incident, with the recoveries that an earlier message announced and the latest leaves out."""
+    """Return the latest version of the incident, with the recovered services that only earlier versions list.
+
+    If an earlier notification said that shop has recovered and the latest lists only blog, the destination would
+    otherwise never hear of shop's recovery. A *part* is one service's entry in the incident.
+    """
     incident = backlog[-1].incident
     latest_parts = {part.service: part for notification in backlog for part in notification.incident.affected}
     left_out = [part for part in latest_parts.values() if part.has_recovered and part.service not in incident.services]
@@ -31,13 +47,16 @@ def _with_announced_recoveries(backlog: Sequence[Notification]) -> Incident:
 
 
 def _most_important(backlog: Sequence[Notification]) -> Notification:
-    """Return the message under whose kind and number an open incident is sent, so that a page stays a page."""
+    """Return the notification whose kind and number the condensed one takes, so that a page stays a page."""
     last = backlog[-1]
-    # The service that paged has recovered, and only its followers are left. They page if they outlast their cause.
+    # The stage "named" marks a service that gets no page of its own, because a service that it needs has paged. If only
+    # such services are left, the service that paged has recovered, and its old page should wake nobody. The remaining
+    # services will page by themselves if they keep failing.
     open_stages = {told.stage for told in last.told if told.is_open}
     if open_stages == {"named"}:
         return last
 
+    # The incident may have ended and reopened. A page from before that end no longer counts.
     since_last_end: list[Notification] = []
     for notification in backlog:
         if notification.is_end:
@@ -48,19 +67,27 @@ def _most_important(backlog: Sequence[Notification]) -> Notification:
 
 
 def _rank(notification: Notification) -> tuple[int, bool, int]:
-    """Rank by kind first. Within a kind, one that announces a service comes first, and then the latest."""
+    """Return a sort key that is lowest for the most important notification.
+
+    The kind counts first. Within a kind, a notification that serves as some service's page (``announces``) comes first,
+    and then the one with the highest number ``n``, which is the latest.
+    """
     return _KINDS_BY_IMPORTANCE.index(notification.notify), not notification.announces, -notification.n
 
 
 def _net_events(events: Sequence[PagerEvent]) -> tuple[PagerEvent, ...]:
-    """Return the fewest events that bring each alert in a pager to the same state, and wake people at most once."""
+    """Return the fewest events that bring each alert in a pager to the same state, and wake people at most once.
+
+    For example, trigger, update, resolve, trigger becomes a single trigger.
+    """
     net: list[PagerEvent] = []
     for suffix in dict.fromkeys(event.suffix for event in events):
         own = [event for event in events if event.suffix == suffix]
         trigger = PagerEvent("trigger", suffix)
         resolve = PagerEvent("resolve", suffix)
         if trigger in own:
-            # The pager has an old alert open, and must end with a new one. Without the resolve it would wake nobody.
+            # If the pager still has this alert open from before the backlog, a trigger alone wakes nobody. So if the
+            # backlog closes the alert and opens it again, the resolve is kept.
             was_open_before = own[0] != trigger
             if was_open_before and resolve in own and own[-1] != resolve:
                 net.append(resolve)

@@ -1,8 +1,12 @@
 """Write incidents to the database in one transaction with the notifications that they call for (shell).
 
-This is the only place where incidents are committed, whichever loop or task has found them. The store works from memory
-while its disk fails; if a transaction fails nonetheless, it is retried. What a destination was told is stored in its
-notifications, so a restart goes on where the last transaction ended.
+This is the only place where incidents are committed, whichever loop or task has found them. An *event* is a change to
+an incident, and the *planner* works out the notifications that the change calls for. The outbox sends them later.
+
+The planner remembers what each destination was told. Each stored notification records that too, so after a restart the
+planner's memory is loaded from the database, and nobody is paged twice.
+
+While the disk fails, the store works on a copy in memory. If a transaction fails nonetheless, it is retried.
 """
 
 import asyncio
@@ -42,11 +46,15 @@ class Committer:
     ) -> None:
         self.planner = planner
         self.wake: Callable[[], None] = lambda: None
-        """Called when there are new notifications. It is replaced once the outbox exists."""
+        """Called when there are new notifications. :mod:`cfa.process` sets it to the function that wakes the outbox."""
         self.error: str | None = None
         """The error that is blocking the current commit, if any."""
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
-        """The notifications outside the routes by their origin, and those about a broken destination."""
+        """Counts of the notifications that go beyond the ordinary routes, which :mod:`cfa.delivery.metrics` exports.
+
+        ``follow`` counts the later messages to a destination that got a fallback or an escalation. ``pager_path``
+        counts the messages that report a broken destination.
+        """
         self._store = store
         self._clock = clock
         self._monotonic = monotonic
@@ -55,7 +63,10 @@ class Committer:
         self._has_recalled_open_incidents = False
 
     async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> int:
-        """Commit events together with the state from ``build_state``, and return the number of new notifications."""
+        """Commit events together with the state from ``build_state``, and return the number of new notifications.
+
+        ``build_state`` returns whatever else the caller wants saved in the same transaction, such as a snapshot.
+        """
         async with self._lock:
             return await self._commit(events, build_state)
 
@@ -72,7 +83,10 @@ class Committer:
             return await self._commit(events, Commit)
 
     async def commit_due(self, overdue: Sequence[Notification]) -> None:
-        """Commit the notifications that time calls for, and the fallbacks for those that are ``overdue``."""
+        """Commit the reminders and escalations that have become due, and the fallbacks for ``overdue`` notifications.
+
+        An overdue notification is stuck at its destination, so that destination's fallback is notified as well.
+        """
         async with self._lock:
             await self._recall(notification.incident.id for notification in overdue)
             due = self.planner.plan_due(self._clock(), self._now(), overdue)
@@ -80,9 +94,10 @@ class Committer:
                 await self._write(Commit(notifications=tuple(due)))
 
     def _now(self) -> float:
-        """Return the time on the clock for waiting.
+        """Return the time by which waits are measured, such as the wait before an escalation.
 
-        It never steps, but it starts at the time of day, so that stored times still count after a restart.
+        This clock does not jump when the system clock is set. It starts at the time of day, so that its stored readings
+        can still be compared with it after a restart.
         """
         return self._monotonic() + self._clock_offset
 
@@ -100,18 +115,25 @@ class Committer:
         )
 
     def _plan(self, event: IncidentEvent) -> Sequence[Notification]:
-        """Return the notifications for an event. An exception is confined to its incident."""
+        """Return the notifications for an event. An exception is reported, and does not affect other incidents.
+
+        ``faults`` is the planner's fault barrier, which reports an exception so that the work can go on.
+        """
         faults = self.planner.faults
         name = f"incident {event.incident.id}"
         try:
             return self.planner.plan(event, self._now())
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
             faults.handle(name, error)
-        # Only the evaluator reports its incidents again. Others, such as a broken destination's, come only this once.
+        # Try once more, and return nothing if that fails too. Some incidents, such as one about a broken destination,
+        # are reported only once, so no later event would make up for this one.
         return faults.run(name, self.planner.plan, event, self._now())
 
     async def _try_twice(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Do work that may be repeated. A second exception ends the engine, and its next run replays the feed."""
+        """Run ``work``, which must be safe to repeat. If it raises an exception, report that and run it once more.
+
+        A second exception stops the engine. Its next run reads the unsaved probe results from the collector again.
+        """
         try:
             return await work()
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
@@ -119,7 +141,10 @@ class Committer:
         return await work()
 
     async def _recall(self, incident_ids: Iterable[str]) -> None:
-        """Load what was sent about these incidents, and at first about all open ones, unless the planner knows it."""
+        """Load into the planner what was sent about these incidents, except for those that it tracks already.
+
+        The first call also loads all open incidents.
+        """
         store = self._store
         wanted = set(incident_ids)
         if not self._has_recalled_open_incidents:
@@ -133,7 +158,7 @@ class Committer:
             try:
                 self.planner.recall(incident, sent, counts, self._now())
             except Exception:
-                # Half a record would page people again. Without one, the incident is recalled at the next attempt.
+                # A partly loaded incident would page people again. Dropping it makes the next attempt load it afresh.
                 self.planner.tracked.pop(incident_id, None)
                 raise
         self._has_recalled_open_incidents = True
@@ -143,7 +168,8 @@ class Committer:
         try:
             new_count = await self._try_twice(partial(self._write_until_stored, commit))
         except BaseException:
-            # The planner counts these messages as sent. It must forget that, so that they are still owed.
+            # The planner already counts the unsaved notifications as sent. Clearing its memory makes it reload what is
+            # really stored, and so plan them again.
             self.planner.tracked.clear()
             self._has_recalled_open_incidents = False
             raise

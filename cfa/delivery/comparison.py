@@ -1,7 +1,17 @@
-"""Compare one alert with what one destination was told of it, and name the message that is due (pure).
+"""Compare one alert with what one destination was told about it, and say which message is due (pure).
 
-``docs/reference/incidents.md`` has these rules as a table. No rule looks at an event, so a message that is owed stays
-owed until it has been planned. :mod:`cfa.delivery.facts` gathers the facts that the rules need.
+An *alert* is one service's problem within an incident. The rules compare states rather than react to changes, so a
+message that is owed stays owed until it has been planned. ``docs/reference/incidents.md`` has the rules as a table, and
+:mod:`cfa.delivery.facts` gathers the facts that they need.
+
+The rules use these terms:
+
+* A *page* wakes somebody, and its kind of message is "trigger". A *ticket* or an *update* wakes nobody.
+* An alert is *pending* while its service has not been down for long enough to page.
+* A *return* is a failure soon after a recovery (flapping). It gets an update, and a page only if it lasts.
+* A *cause* is a failing service that the alert's service needs, such as the database behind a shop.
+* ``told`` is the record of what the destination knows of the alert. Its ``stage`` says how the alert was reported.
+  Its counts of ``pages`` and ``changes`` are copied from the alert, so a higher count in the alert means news.
 """
 
 from dataclasses import dataclass
@@ -21,15 +31,15 @@ CHANGED = "changed"
 
 
 class Owed(Enum):
-    """What a destination should have had of an alert by now."""
+    """The kind of message that a destination should have received about an alert by now."""
 
     NOTHING = auto()
-    """The alert is pending, muted or over, or it is not this destination's."""
+    """The alert is pending, muted or over, or it is not routed to this destination."""
     TICKET = auto()
     TICKET_FOR_EACH_CHANGE = auto()
-    """The alert is about a trouble of fivenines whose every report is news."""
+    """The alert is about a problem of fivenines itself that is news each time, such as a rejected reload."""
     UPDATE_FOR_RETURN = auto()
-    """The alert has come back under the flapping rule, and has not lasted long enough for a page."""
+    """The service fails again soon after its recovery, and has not yet failed for long enough to page."""
     PAGE = auto()
     CLOSED_TICKET = auto()
     """The outage was over before its page could be sent. The destination still hears that it happened."""
@@ -50,22 +60,22 @@ BY_ROUTE = Routing("route")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlertFacts:
-    """Everything that decides about one alert at one destination."""
+    """Everything that decides which message one destination gets about one alert."""
 
     alert: AlertStatus
     owed: Owed
     routing: Routing | None
-    """None if the alert is not this destination's now. It may have been, so that the destination is owed its end."""
+    """None if the alert is not routed to this destination now. If it was earlier, its end is still reported there."""
     told: Reported | None
-    """None if the destination has never heard of it."""
+    """What the destination knows of the alert, or None if it has never heard of the alert."""
     failing_at: str
     """The checks, zone and address to report as failing."""
     shared_page: Reported | None
-    """The destination's page for another alert of the incident, if that page can stand for this alert too."""
+    """A page that the destination got for another alert of the incident, if that page covers this alert too."""
     was_just_named: bool
     """True if a message named the service a moment ago, while its alert was still pending."""
     has_page_for_cause: bool
-    """True if the destination was paged for a service that this one needs, and that still explains it."""
+    """True if the destination has an open page for one of the alert's causes."""
     is_reminder_due: bool
     is_after_hours: bool
     """True if the destination takes no new tickets at this time of day."""
@@ -84,7 +94,10 @@ class AlertFacts:
 
 
 class Step(NamedTuple):
-    """What the destination knows of the alert afterwards, and the kind and reason of a message, if that takes one."""
+    """The result of a comparison: what the destination knows afterwards, and the message that tells it.
+
+    ``kind`` is None if no message is needed.
+    """
 
     told: Reported | None
     kind: NotificationKind | None = None
@@ -97,7 +110,10 @@ class Step(NamedTuple):
 
 
 def compare(facts: AlertFacts, now: float) -> Step:
-    """Return the next step for an alert at a destination. ``now`` is on the clock for waiting."""
+    """Return the next step for an alert at a destination.
+
+    ``now`` comes from the clock that times reminders and escalations, which does not jump with the system clock.
+    """
     alert = facts.alert
     told = facts.told if facts.told and facts.told.is_open else None
 
@@ -130,34 +146,40 @@ def _is_ticket_due(facts: AlertFacts, told: Reported | None) -> bool:
 
 
 def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step:
-    """Return the step for an alert that calls for a page. It gets one, unless an update will do.
+    """Return the step for an alert that calls for a page, or that has returned. An update is preferred if it will do.
 
-    ``announced`` is set if the destination has heard of this outage already.
+    ``announced`` is what an earlier page or update told the destination about this outage, if there was one.
     """
     alert = facts.alert
     origin = facts.routing.origin if facts.routing else None
 
-    # The service has outlasted its cause. This destination never relied on the cause's page, and is awake already.
+    # The service still fails after its cause has recovered, which normally pages. But this destination already has a
+    # page for the service itself, so an update is enough.
     if announced and announced.has_page and alert.reason == OUTLASTED:
         return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
 
-    # Services that fail together are one page. But an escalation wakes somebody, even if another alert was taken.
+    # Services that fail together share one page. The exception is an escalation when the shared page has been
+    # acknowledged: nobody has taken this alert, so the escalation must wake somebody.
     if (page := facts.shared_page) and not (origin == "escalation" and page.stage == "acknowledged"):
-        # Under an unacknowledged page, the alert escalates together with it. Otherwise its own wait begins now.
+        # If the shared page is unacknowledged, this alert escalates at the same time as that page. Otherwise this
+        # alert's wait for an escalation begins now.
         waiting_since = page.at if page.stage == "page" else now
         told = replace(facts.reported("page", waiting_since), page_sent_at=page.page_sent_at)
         is_known = facts.was_just_named or announced is not None
         return Step(told) if is_known else Step(told, "update", JOINED)
 
-    # The database has paged here, so the shop that needs it does not.
+    # If this destination was paged for the database, the shop that needs the database is only "named" in an update.
     if facts.has_page_for_cause:
         told = facts.reported("named", now)
         return Step(told) if announced else Step(told, "update", FOLLOWS)
 
-    # A flapping service does not wake its team each time. A fallback has no earlier page to add to, and is paged.
+    # A flapping service does not wake its team each time. A fallback or escalation destination has no earlier page that
+    # an update could add to, so it is paged below.
     if facts.owed is Owed.UPDATE_FOR_RETURN and origin == "route":
         told = facts.reported("returned", now)
         if facts.was_just_named:
+            # The message of a moment ago has reported this return already. ``woken_for`` records that, so that a pager
+            # does not wake somebody a second time if the return lasts.
             return Step(replace(told, woken_for=alert.returns))
         return Step(told, "update", RETURNED)
 
@@ -167,7 +189,7 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
 def _follow_up(facts: AlertFacts, told: Reported) -> Step:
     """Return the step for an alert that the destination has heard of, and that calls for no further page."""
     alert = facts.alert
-    # This comes before the mute, so that somebody who was woken learns that they can go back to sleep.
+    # An acknowledgement is reported even for a muted alert, so that whoever was woken can go back to sleep.
     if alert.is_acknowledged and told.awaits_acknowledgement:
         return Step(replace(told, stage="acknowledged"), "update", ACKNOWLEDGED)
     if alert.muted_by:

@@ -1,6 +1,9 @@
 """Watch the outbox and the clock: plan what has become due, and alert when a destination is broken (shell).
 
-This module also computes the ``delivery`` section of the status.
+The *outbox* holds the notifications that destinations have not accepted yet. Reminders and escalations become due as
+time passes. So does a *fallback*: a page that is stuck at one destination is also sent to a second one.
+
+This module also computes the ``delivery`` section of the engine's status.
 """
 
 import asyncio
@@ -27,10 +30,12 @@ logger = logging.getLogger("cfa.delivery.dispatch")
 
 POLL_SECONDS = 1.0
 VIEW_SECONDS = 5.0
+"""How often the status' statistics on the time from a failure to its page are recomputed."""
 RESOLVED_SECONDS = 2 * ABANDON_AFTER_SECONDS
 """How far back to look for broken-destination incidents that an operator resolved, so that they are not reopened.
 
-A pending page is at most a day old.
+A page that was already waiting when the operator resolved the incident must not open a new one. Undelivered
+notifications are normally abandoned after ``ABANDON_AFTER_SECONDS``, so twice that time covers them.
 """
 TIME_TO_PAGE_WINDOW_SECONDS = 30 * 86400.0
 
@@ -48,6 +53,7 @@ class DeliveryMonitor:
         clock: Callable[[], float] = time.time,
         is_reading_backlog: Callable[[], bool] = lambda: False,
     ) -> None:
+        """Create the monitor. ``is_reading_backlog`` is true while a restarted engine catches up on probe results."""
         self._configured = destinations_by_name(config.destinations)
         self.committer = committer
         self._store = store
@@ -61,7 +67,8 @@ class DeliveryMonitor:
         """The ``delivery`` section of the status."""
 
     def can_reach_nobody(self) -> bool:
-        """Return True if every destination for pages is broken, or if there is only the log and it cannot be written."""
+        """Return True if every destination for pages is broken, or if there is only the log and the disk is failing."""
+        # Several names may have the same address. ``aliases`` maps each to the one name under which it is notified.
         aliases = self.committer.planner.routes.aliases
         paging = {aliases[name] for name, settings in self._configured.items() if settings.pages_someone}
         if not paging:
@@ -77,7 +84,8 @@ class DeliveryMonitor:
                 await self.poll()
             except sqlite3.Error:
                 logger.exception("cannot check the outbox")
-            # With thousands of open alerts, a poll must leave time for evaluation.
+            # With thousands of open alerts, a poll is slow. Sleeping ten times as long as it took leaves the engine
+            # time to evaluate probe results.
             poll_seconds = self._outbox.monotonic() - began
             await asyncio.sleep(min(MAX_POLL_SECONDS, max(POLL_SECONDS, 10 * poll_seconds)))
 
@@ -89,11 +97,13 @@ class DeliveryMonitor:
         overdue = []
         for name, rows in waiting.items():
             overdue += self._overdue(name, rows)
-        # After a crash, the snapshot may show a service as failing that has recovered since. Its escalation must wait.
+        # After a crash, the engine starts from an old snapshot, in which a service may fail that has since recovered.
+        # Nothing is escalated until the engine has caught up.
         if not self._is_reading_backlog():
             await self.committer.commit_due(overdue)
 
         now = self._clock()
+        # The waiting rows carry times from the monotonic clock. Adding this offset gives the time of day.
         monotonic_offset = now - self._outbox.monotonic()
         failing = {}
         for name, rows in waiting.items():
@@ -102,14 +112,18 @@ class DeliveryMonitor:
         await self._check_destinations(failing, pending_counts, now)
 
     def _overdue(self, name: str, waiting: Sequence[PendingNotification]) -> list[Notification]:
-        """Return the pages, and the updates that stand for one, that should go to a destination's fallback."""
+        """Return the notifications that are stuck at a destination, and should go to its fallback.
+
+        These are pages, and updates that take the place of a service's own page (``announces``).
+        """
         routes = self.committer.planner.routes
         settings = routes.fallbacks.get(routes.aliases[name])
         # A page that only waits for grouping or the rate limit is not stuck.
         has_failed = any(pending.attempts for pending in waiting)
         if settings is None or not has_failed:
             return []
-        # A page may never have been tried itself, because it waits behind an earlier message about its incident.
+        # A page may never have been tried, because it waits behind a rejected message about the same incident.
+        # Rejections therefore count for the whole incident.
         rejected_incidents = {each.notification.incident.id for each in waiting if self._is_rejected(each, settings)}
         overdue = []
         for pending in waiting:
@@ -128,20 +142,41 @@ class DeliveryMonitor:
     async def _check_destinations(
         self, failing: Mapping[str, DeliveryBacklog], pending: Mapping[str, int], now: float
     ) -> None:
-        """Open or close incidents about broken destinations, and refresh :attr:`view`."""
+        """Open or close incidents about broken destinations, and refresh :attr:`view`.
+
+        ``failing`` has the destinations that have failed to accept a page. Those where the page has waited too long are
+        ``unhealthy``, and count as broken. ``pending`` has each destination's number of waiting notifications.
+        """
         store = self._store
         unhealthy = broken_destinations(failing, self._configured, now)
         if store.is_in_memory:
             self._disk_failed_at = now
-        # A full disk breaks the log too, until its next retry. The incident about the disk covers that.
+        # The store works in memory while the disk fails. A full disk breaks the log destination too, until the log's
+        # next retry. The disk has an incident of its own, so the log is not reported as broken during that time.
         if now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS:
             unhealthy.pop(LOG, None)
         look_back = now - RESOLVED_SECONDS if unhealthy else None
         await self.committer.decide(partial(self._evaluate_destinations, unhealthy, now), since=look_back)
+        await self._refresh_time_to_page(now)
+        self._refresh_view(failing, unhealthy, pending, now)
+
+    async def _refresh_time_to_page(self, now: float) -> None:
+        """Recompute the statistics on the time from a failure to its page, at most every ``VIEW_SECONDS``."""
+        store = self._store
         if abs(now - self._time_to_page_at) >= VIEW_SECONDS:
             self._time_to_page_at = now
-            since = now // 60 * 60 - TIME_TO_PAGE_WINDOW_SECONDS  # in whole minutes, so that the query repeats
+            # The start is rounded to a whole minute, so that the store can reuse the previous query's result.
+            since = now // 60 * 60 - TIME_TO_PAGE_WINDOW_SECONDS
             self._time_to_page = summary(await store.poll(store.times_to_page, since))
+
+    def _refresh_view(
+        self,
+        failing: Mapping[str, DeliveryBacklog],
+        unhealthy: Mapping[str, DeliveryBacklog],
+        pending: Mapping[str, int],
+        now: float,
+    ) -> None:
+        """Rebuild :attr:`view` with one row for each destination."""
         destinations = [
             api_monitoring.Destination(
                 name=name,

@@ -1,7 +1,16 @@
-"""Gather the facts by which each alert of an incident is compared at one destination (pure).
+"""Gather the facts that decide which message one destination gets about each alert of an incident (pure).
 
-The main question is whether an alert needs a page of its own. It does not if it can *share* the destination's page
-for another service of the incident, or if the destination was paged for a service that it needs.
+An *alert* is one service's problem within an incident, and :mod:`cfa.delivery.comparison` makes the decision. The main
+question here is whether an alert needs a page of its own. It does not in two cases:
+
+* It can *share* a page. If shop and blog fail together and shop has paged, blog is added to that page by an update.
+* The destination was paged for a *cause*, a failing service that the alert's service needs, such as its database.
+
+``context.record`` holds what the destination was told about the incident, and ``told`` is its entry for one alert. An
+alert counts how often it has called for a page, so ``told.pages == alert.pages`` means that the destination knows of
+the latest time. An alert is *pending* until its service has been down for long enough to page, and then it *fires*.
+
+``context.at`` is the time of day. ``context.now`` measures waits, and does not jump when the system clock is set.
 """
 
 from typing import NamedTuple
@@ -17,7 +26,11 @@ from fivenines_core.wire.flapping import STAYS_DOWN
 from fivenines_core.wire.marks import NEVER
 
 MERGE_SECONDS = 10.0
-"""News this close together share a message: a service that was named while pending, and several recoveries."""
+"""Changes that are at most this far apart need only one message.
+
+If shop's page at 12:00:00 lists blog as pending, and blog fires at 12:00:04, then blog needs no further message.
+:mod:`cfa.delivery.planning` uses the same limit to combine recoveries.
+"""
 UPDATE_SECONDS = 60.0
 """The least time between a message and an update that only says that other checks of a service fail."""
 
@@ -30,7 +43,7 @@ class _Page(NamedTuple):
 
 
 def gather_facts(context: PlanningContext) -> dict[str, AlertFacts]:
-    """Return the facts of each alert that the destination is owed or was told of, by service."""
+    """Return, by service, the facts of each alert that is routed to the destination or was reported to it."""
     latest_page = _latest_page(context)
     services = dict.fromkeys((*context.routings, *context.record.told))
     return {service: _facts_of(context, service, latest_page) for service in services}
@@ -48,7 +61,8 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
     shared_page = None
     has_page_for_cause = False
     if told and told.is_open and told.pages == alert.pages:
-        # The alert needs no announcing. Its checks may fail one after another, which is at most one update a minute.
+        # The destination knows of this alert already. The service's checks may fail one after another. To send at most
+        # one update a minute about that, the failing checks count as unchanged until the minute is over.
         if context.now - context.record.sent_at < UPDATE_SECONDS:
             failing_at = told.failing_at
     else:
@@ -75,7 +89,10 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
 
 
 def _latest_page(context: PlanningContext) -> _Page | None:
-    """Return the destination's latest page in the incident that is still current, if possible for an unmuted alert."""
+    """Return the page that other alerts might share: the destination's latest open page in this incident.
+
+    A page is left out if its alert has since called for another. Pages of firing, unmuted alerts are preferred.
+    """
     pages = []
     for told in context.record.open:
         alert = context.tracked.alerts.get(told.service)
@@ -85,7 +102,7 @@ def _latest_page(context: PlanningContext) -> _Page | None:
 
 
 def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was_just_named: bool) -> bool:
-    """Return whether another alert's page can stand for this one's, so that an update will do."""
+    """Return whether ``page``, which was sent for another alert, covers ``alert`` too, so that an update will do."""
     # Nobody is still looking at the page of a service that has recovered or was silenced.
     if not page.alert.is_firing_unmuted and not was_just_named:
         return False
@@ -96,38 +113,48 @@ def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was
 
 
 def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Page) -> bool:
+    """Return whether ``page`` has been acknowledged, or may have been without fivenines knowing."""
     if page.alert.is_acknowledged:
         return True
-    # A pager does not report acknowledgements. One is assumed if a reload routes an alert there long after it fired.
+    # A pager, such as PagerDuty, does not report acknowledgements back. If an alert is routed there long after it
+    # fired, as after a configuration reload, somebody may have acknowledged the page in the meantime.
     is_pager = context.destination in context.routes.pagers
     is_routed_here = context.routings.get(alert.service) == BY_ROUTE
     return is_pager and is_routed_here and context.at - alert.changed_at > MERGE_SECONDS
 
 
 def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
-    """Return whether the destination has heard of the alert, or its latest message listed the service as its own."""
+    """Return whether the destination has the alert open, or its latest message listed the alert's service."""
     if context.record.open_alert(alert.service):
         return True
     last = context.record.last
     if last is None:
         return False
+    # ``services`` is set only if the incident also has other destinations' services. Otherwise all services that were
+    # still failing count. A service may have been renamed since that message.
     listed = last.services or [part.service for part in last.incident.affected if part.until is None]
     return any(context.inventory.renames.name(name) == alert.service for name in listed)
 
 
 def _is_part_of_same_failure(tracked: TrackedIncident, alert: AlertStatus, page: _Page) -> bool:
-    """Return whether the alert's failure began before the page, or may have."""
+    """Return whether the alert's failure began before ``page`` was sent, or may have.
+
+    ``part`` is the service's entry in the incident. Its ``returns`` is set if the service is flapping, that is, if it
+    has failed again soon after a recovery.
+    """
     part = tracked.parts.get(alert.service)
     if part is None:
         return False
-    # A page after a mute, a restore or the recovery of a cause is due for a reason that the other page did not give.
+    # An alert can also page because its mute has ended, it was restored from a backup, or its cause has recovered. The
+    # other page did not say that. Only the incident's own reason, or a flapping service that stays down, can share.
     if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
         return False
-    # Grouping put it into this incident, and has found that it may have begun before the page.
+    # An ordinary failure is grouped into an incident only if it may have begun before the page, so it needs no check.
     if not part.returns and not alert.causes:
         return True
-    # A return or a follower joins an incident at any time. Of the page's two times, only the alert's follows a clock
-    # that was set back.
+    # A flapping service, or one with a cause, can join an incident at any time, so its start must be checked. The
+    # page's time is recorded twice. If the system clock is set back, ``changed_at`` is moved back with it and
+    # ``page_sent_at`` is not, so the earlier of the two counts.
     began_at = part.returns.since if part.returns else part.since or NEVER
     return began_at <= min(page.told.page_sent_at, page.alert.changed_at)
 
@@ -173,11 +200,13 @@ def _is_reminder_due(context: PlanningContext, alert: AlertStatus, told: Reporte
         return False
     if context.now - max(told.at, told.reminded_at) < interval:
         return False
-    # An alert stays open while its recovery is watched. Nobody is reminded of that.
+    # An alert stays open for a while after its service works again, to see whether the recovery lasts. No reminder is
+    # sent during that time.
     return context.is_failing(incident, alert.service)
 
 
 def _is_after_hours(context: PlanningContext, service: str) -> bool:
+    """Return whether the incident is a ticket, and the time is outside the destination's hours for tickets."""
     tracked = context.tracked
     if tracked.incident.severity != "ticket":
         return False

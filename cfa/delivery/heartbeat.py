@@ -21,7 +21,10 @@ from fivenines_core.wire.api_monitoring import HeartbeatState
 logger = logging.getLogger("cfa.delivery.heartbeat")
 
 ALIVE_PERIODS = 4
-"""A watchdog alert expires after this many missed heartbeats, as Prometheus' alerts do."""
+"""A watchdog alert expires after this many missed heartbeats, as Prometheus' alerts do.
+
+If the receiver is Alertmanager, each heartbeat renews one alert, the *watchdog alert*, whose end is the alarm.
+"""
 NOT_COUNTED = "OK ("
 """healthchecks.io sends ``OK (not found)`` and ``OK (rate limited)`` with status 200.
 
@@ -63,7 +66,7 @@ class HeartbeatSender:
             await asyncio.sleep(self._config.every_seconds if outcome == "sent" else self._retry_seconds())
 
     def _retry_seconds(self) -> float:
-        """Return the wait after a missed heartbeat: short enough for several tries before the receiver raises the alarm."""
+        """Return the wait after a missed heartbeat, short enough for several tries before the receiver alerts."""
         return max(1.0, min(10.0, self._config.every_seconds / 6), self._wait_seconds)
 
     async def beat(self) -> str:

@@ -51,7 +51,11 @@ def build_alert(notification: Notification, context: MessageContext, ends_at: fl
 
 
 def webhook_body(notification: Notification, context: MessageContext, dedup_prefix: str = "") -> dict[str, Any]:
-    """Build Alertmanager's webhook body, version "4", so that existing receivers work, with ``incident`` added."""
+    """Build Alertmanager's webhook body, version "4", so that existing receivers work.
+
+    Three fields are added to that format: ``notify`` is the kind of notification, ``notice`` is its unique key, and
+    ``incident`` has the details. ``dedup_prefix`` keeps apart the keys of regions that share a receiver.
+    """
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
     entry = {**build_alert(notification, context, notification.at), "status": status, "endsAt": ends_at}

@@ -1,4 +1,8 @@
-"""Work out from an Apprise plugin's log why it failed, because it returns only true or false (pure)."""
+"""Work out from an Apprise plugin's log why a delivery failed, because the plugin returns only true or false (pure).
+
+Apprise is a library with one plugin for each messaging service. One destination can have several *receivers*, such as
+two Telegram chats, and each of them can fail separately.
+"""
 
 import ast
 import re
@@ -9,9 +13,9 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import describe, refusal
 
 _STATUS = re.compile(r"error=(\d{3})")
-"""ntfy's five-digit codes begin with the HTTP status."""
+"""The HTTP status in a warning. The service ntfy logs five-digit codes, whose first three digits are the status."""
 _RETRY_AFTER = re.compile(r'"retry_after":\s*(\d+(?:\.\d+)?)')
-"""Discord and Telegram state the delay in the body."""
+"""The seconds to wait before a retry, which Discord and Telegram state in the response body."""
 _NETWORK_ERROR = re.compile(r"certificate verify failed[\w :,-]*|(?<=\] )[A-Z][\w ]+|\w+ timed out|Connection aborted")
 
 
@@ -36,9 +40,11 @@ def failure_from_log(service: str, warnings: Sequence[str], details: Sequence[st
 
 
 def combined(failures: Mapping[int, DeliveryFailed], left: Mapping[str, tuple[str, ...]], count: int) -> DeliveryFailed:
-    """Return one failure for those of several receivers, which are given by their position among ``count``.
+    """Combine the failures of several receivers into one failure of the destination.
 
-    ``left`` has the receivers that each notification has not reached.
+    ``count`` is the number of receivers, and ``failures`` is keyed by a receiver's position, from 1. ``left`` maps each
+    notification's key to the names of the receivers that the notification has not reached. The result tells the caller
+    which notifications have reached everybody (``accepted``), and whom to retry for the others (``left``).
     """
     reasons = (
         f"{each} (receiver {number} of {count})" if count > 1 else str(each) for number, each in failures.items()
@@ -49,7 +55,7 @@ def combined(failures: Mapping[int, DeliveryFailed], left: Mapping[str, tuple[st
         permanent=any(each.permanent for each in failures.values()),
     )
     failure.accepted = frozenset(key for key, names in left.items() if not names)
-    # A notification that has reached no receiver is simply sent to all again.
+    # A notification that has reached no receiver needs no entry, because a retry goes to all receivers by default.
     failure.left = {key: names for key, names in left.items() if 0 < len(names) < count}
     return failure
 

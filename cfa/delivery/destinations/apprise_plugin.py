@@ -1,4 +1,16 @@
-"""Drive one Apprise plugin, which is the client of one service (shell). Its calls block."""
+"""Send notifications through one plugin of the Apprise library, with blocking calls (shell).
+
+Apprise has one plugin for each messaging service, and a secret URL selects and configures the plugin. There are three
+ways to send:
+
+* Opsgenie and Jira get requests to their Alert API.
+* Other *pagers*, which are services that keep an alert open until it is closed, get one event for each change.
+* Chats and all other services get text posts.
+
+A pager knows an alert by a key, which consists of the configured ``dedup_prefix``, the incident's id, and a suffix that
+tells the incident's page from its ticket. A notification's ``events`` say which of those alerts to open ("trigger"),
+update or resolve. An ``Entry`` is a notification with its text, and a *tone* is Apprise's message type.
+"""
 
 import logging
 import sys
@@ -23,6 +35,7 @@ from fivenines_core.io.requests_trust import system_trust
 ALERT_APIS = {"opsgenie": "OPSGENIE_API_LOOKUP", "jira": "JIRA_API_LOOKUP"}
 """The plugins that speak Opsgenie's Alert API, each with the name of its module's table of URLs by region."""
 MAX_RESPONDERS = 50
+"""How many responders (people or teams) are named in one request that creates an Opsgenie alert."""
 ALERT_KEY_ATTRIBUTES = ("dedup", "entity_id", "external_id", "thirdparty")
 """The attributes in which the plugins of other pagers, such as Splunk On-Call and ilert, keep the key of an alert."""
 MIN_INTERVAL_SECONDS = 0.25
@@ -30,7 +43,10 @@ MIN_INTERVAL_SECONDS = 0.25
 
 
 class Step(NamedTuple):
-    """A call that raises ``DeliveryFailed``, and the keys of the notifications that are delivered once it returns."""
+    """One call to the service. ``run`` raises ``DeliveryFailed`` if the service does not accept it.
+
+    ``completes`` has the keys of the notifications that are fully delivered once ``run`` has returned.
+    """
 
     run: Callable[[], None]
     completes: tuple[str, ...]
@@ -46,23 +62,30 @@ class Plugin:
         self._dedup_prefix = dedup_prefix
         schemes = plugin.secure_protocol or plugin.protocol
         self._scheme = schemes if isinstance(schemes, str) else schemes[0]
-        # Sending changes these two attributes, so what the user's URL has set is noted first.
+        # Sending overwrites ``click`` (the link that a tap opens in ntfy) and ``priority``, so the settings from the
+        # user's URL are saved first.
         self._has_own_click = bool(getattr(plugin, "click", None))
         self._priority = getattr(plugin, "priority", 0)
         self.name = receiver_name(plugin.url())
 
-        # Despite its name, this is the pause between two requests. Apprise's default of 5.5 s is no service's limit.
+        # Despite its name, ``request_rate_per_sec`` is the pause between two requests. If a plugin only inherits
+        # Apprise's default of 5.5 s, the pause is not a real limit of the service, and is dropped.
         if plugin.request_rate_per_sec == library.NotifyBase.request_rate_per_sec:
             plugin.request_rate_per_sec = 0.0
         self.interval_seconds = plugin.request_rate_per_sec
         if not _is_pager(plugin):
             self.interval_seconds = max(self.interval_seconds, MIN_INTERVAL_SECONDS)
-        # Unless the URL sets a timeout, Apprise waits only 4 s. A retry after that may repeat the message.
+        # Unless the URL sets a read timeout (``rto``), Apprise waits only 4 s. A slow service may have the message by
+        # then, and a retry would repeat it.
         if "rto=" not in url:
             plugin.socket_read_timeout = RESPONSE_SECONDS
 
     def steps(self, entries: Sequence[Entry]) -> list[Step]:
-        """Return the calls that deliver the notifications. Alerts are never combined: each must be closed by itself."""
+        """Return the calls that deliver the notifications.
+
+        A chat may get several notifications in one post. A pager gets each separately, because each of its alerts must
+        be closed separately.
+        """
         if self._scheme in ALERT_APIS:
             return [Step(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
         attribute = next((name for name in ALERT_KEY_ATTRIBUTES if hasattr(self._plugin, name)), None)
@@ -70,12 +93,13 @@ class Plugin:
             return [Step(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries]
         dialect = self._dialect()
         posts = build_posts(entries, dialect)
-        # The URL asks for a long message to be cut off, so its first post stands for all of it.
+        # The user's URL asks for long messages to be cut off, so only the first post is sent, and counts as the whole.
         if len(entries) == 1 and self._plugin.overflow_mode == "truncate":
             return [Step(partial(self._send_post, posts[0], dialect), posts[-1].completes)]
         return [Step(partial(self._send_post, post, dialect), post.completes) for post in posts]
 
     def _dialect(self) -> Dialect:
+        """Return the service's markup and length limit: from our own table, or else from what the plugin declares."""
         plugin = self._plugin
         has_title = plugin.title_maxlen >= MAX_FIRST_LINE_CHARS and not plugin.overflow_amalgamate_title
         return DIALECTS.get(self._scheme) or Dialect(
@@ -85,8 +109,12 @@ class Plugin:
     def _send_event(self, entry: Entry, key_attribute: str) -> None:
         """Open, update or close the incident's own alert in a pager.
 
-        Left alone, a plugin takes the title as the key, so that no alert closes, or one key for all incidents, so that
-        one recovery closes them all. The tone "success" closes an alert. Any other opens one, and sets its severity.
+        The alert's key is set explicitly, in the plugin's ``key_attribute``. By default, some plugins use the title as
+        the key, so that no alert ever closes. Others use one key for all incidents, so that one recovery closes them
+        all.
+
+        With the action "map", the tone decides what the plugin does: "success" closes the alert, and any other tone
+        opens the alert and sets its severity.
         """
         incident = entry.notification.incident
         dialect = self._dialect()
@@ -97,7 +125,8 @@ class Plugin:
             if action == "resolve":
                 self._send_post(replace(posts[0], tone="success"), dialect, harmless_status=HTTPStatus.NOT_FOUND)
                 continue
-            # These plugins have no way to add a note. An update is another trigger, which would undo an acknowledgement.
+            # These plugins cannot add a comment to an alert, so an update is sent as another trigger. That would undo
+            # an acknowledgement, so an acknowledged incident gets no updates.
             if action == "update" and incident.acknowledged_at is not None:
                 continue
             is_urgent = suffix == PAGE_SUFFIX and not entry.notification.is_end
@@ -115,10 +144,11 @@ class Plugin:
         self._call(send, harmless_status=harmless_status)
 
     def _send_alert(self, entry: Entry) -> None:
-        """Create alerts through the plugin, and address them by alias afterwards.
+        """Send a notification to Opsgenie's Alert API, where an alert's key is called its alias.
 
-        The plugin's own way to close an alert sends the id of the *request* that created it, which matches no alert.
-        An alert that does not exist needs no closing.
+        The plugin creates alerts, but later changes are requested directly, by alias. The plugin's own way to close an
+        alert sends the id of the *request* that created the alert, which matches no alert. A 404 response to a change
+        is harmless, because an alert that does not exist needs no closing.
         """
         plugin = self._plugin
         api_url = getattr(sys.modules[type(plugin).__module__], ALERT_APIS[self._scheme])[plugin.region_name]
@@ -145,13 +175,16 @@ class Plugin:
         return bool(is_accepted)
 
     def _call(self, send: Callable[[], object], *, harmless_status: int | None = None) -> None:
-        """Make a call to the plugin, and raise ``DeliveryFailed`` with the cause from its log if the result is false."""
+        """Call the plugin. If it returns false, raise ``DeliveryFailed`` with the cause from the plugin's log.
+
+        A failure with the HTTP status ``harmless_status`` counts as a success.
+        """
         log = _PluginLog()
         self._plugin.logger = log
         try:
             with system_trust():
                 is_accepted = send()
-        except Exception as error:  # noqa: BLE001 -- it must not fail the other receivers, and its text may hold the URL
+        except Exception as error:  # noqa: BLE001 -- other receivers must go on; the error text may hold the URL
             raise DeliveryFailed(f"{self._plugin.service_name}: {type(error).__name__}") from None
         is_harmless = harmless_status is not None and logged_status(log.warnings) == harmless_status
         if not is_accepted and not is_harmless:
@@ -159,7 +192,10 @@ class Plugin:
 
 
 def read_receivers(library: Any, source: SecretSource, dedup_prefix: str) -> list[Plugin]:
-    """Read the URLs, and return a plugin for each receiver. A pager's responders share one alert, and are one."""
+    """Read a destination's URLs, and return a plugin for each receiver, such as one chat or topic.
+
+    A pager counts as one receiver however many responders its URL names, because they all share one alert.
+    """
     url = read_secret(source)
     client = library.Apprise(asset=library.AppriseAsset(app_id="fivenines", app_desc="fivenines", image_url_mask=""))
     if not client.add(url):

@@ -1,6 +1,8 @@
 """Send notifications through the optional Apprise library: Telegram, Teams, Matrix, SMS and many more (shell).
 
-Apprise is synchronous, so each attempt has a thread for each receiver, and a stuck one holds up no other request.
+A destination can have several *receivers*, such as two Telegram chats. Each receiver is served by its own ``Plugin``,
+Apprise's client for that service. Apprise's calls block, so each runs in a thread of its own, and a stuck receiver
+holds up no other.
 """
 
 import asyncio
@@ -45,6 +47,7 @@ class AppriseDestination:
     """A destination for one or more Apprise URLs, which are secrets."""
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be resent periodically to these services."""
 
     def __init__(self, name: str, url: SecretSource, context: MessageContext, *, dedup_prefix: str = "") -> None:
         """Create the destination. Raises :class:`MissingPackage` if Apprise is not installed."""
@@ -54,9 +57,12 @@ class AppriseDestination:
         self._dedup_prefix = dedup_prefix
         self._library = import_apprise()
         self._next_turns: dict[tuple[str, bool], float] = {}
-        """The time of each receiver's next request. Pages take turns apart from the rest, so as not to wait for it."""
+        """The earliest time of the next request, by the receiver's name and by whether the request has a page.
+
+        Pages are paced separately, so that a page never waits behind less urgent messages.
+        """
         self._pauses: dict[str, tuple[float, str]] = {}
-        """The end of each receiver's ``Retry-After``, and its refusal."""
+        """For each receiver that has failed: when the pause that it requested (``Retry-After``) ends, and its error."""
 
     async def send(self, notification: Notification, now: float) -> None:
         """Send one message. Raises ``DeliveryFailed``."""
@@ -67,6 +73,8 @@ class AppriseDestination:
         entries = digest_entries(notifications, self._context)
         plugins = await _in_thread(partial(read_receivers, self._library, self._url, self._dedup_prefix))
         names = [plugin.name for plugin in plugins]
+        # For each receiver, the entries (notifications with their text) that it still needs, by notification key. After
+        # a partial delivery, a notification's ``only`` names the receivers that it has not reached.
         owed = [
             {each.notification.key: each for each in entries if is_owed(name, each.notification.only, names)}
             for name in names
@@ -75,7 +83,7 @@ class AppriseDestination:
         failures = {number: failure for number, failure in enumerate(results, 1) if failure}
         if not failures:
             return
-        # Each receiver has removed what it accepted from its part of ``owed``.
+        # ``_send_to`` has removed the delivered entries from ``owed``, so whatever remains must be retried.
         receivers_left = {
             notification.key: tuple(name for name, keys in zip(names, owed, strict=True) if notification.key in keys)
             for notification in notifications
@@ -111,7 +119,7 @@ class AppriseDestination:
 
 
 async def _in_thread(call: Callable[[], T]) -> T:
-    """Make a blocking call in a new thread. Stuck receivers could use up any pool."""
+    """Make a blocking call in a new thread. A shared pool is avoided, because stuck receivers could fill it."""
     thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
     result = asyncio.get_running_loop().run_in_executor(thread, call)
     thread.shutdown(wait=False)

@@ -1,6 +1,10 @@
-"""Lay out messages for the services behind Apprise, escaped and split to fit each service's limit (pure).
+"""Lay out messages for chat services, escaped and split to fit each service's length limit (pure).
 
-Apprise alone would send a text of any length, and let a service read markup and mentions in it.
+The Apprise library sends the result. By itself, it would send a text of any length, and let a service read markup and
+mentions in that text.
+
+An ``Entry`` is a notification with its message. A message has a first line, a *lead* that says since when and how badly
+something fails, and then details and links. A *digest* combines several messages in short form.
 """
 
 import json
@@ -36,8 +40,9 @@ def without_mentions(text: str) -> str:
 class Dialect:
     """The markup and the length limit of a service.
 
-    ``markdown_link`` is the form of a link if the service reads Markdown. Without it, the text is plain and Apprise
-    converts it. With ``has_title``, the first line is sent as a title, which does not count towards ``max_length``.
+    ``markdown_link`` is the template of a link if the service reads Markdown. If it is empty, the text is plain and
+    Apprise converts it. With ``has_title``, the first line is sent as a title, which does not count towards
+    ``max_length``. With ``has_symbols``, the first line begins with a coloured circle.
     """
 
     max_length: int
@@ -67,13 +72,14 @@ class Dialect:
 
 
 DIALECTS = {
-    "discord": Dialect(max_length=1900, markdown_link="[{label}](<{url}>)"),  # 2,000, less room for ?ping=
+    # Discord allows 2,000 characters. The rest is left for the mentions that ``?ping=`` in the URL adds.
+    "discord": Dialect(max_length=1900, markdown_link="[{label}](<{url}>)"),
     "tgram": Dialect(max_length=4096),
     "ntfys": Dialect(max_length=4096, length=json_length, has_title=True),
     "workflow": Dialect(max_length=24_000, length=json_length, markdown_link="[{label}]({url})", newline="\n\n"),
     "mmosts": Dialect(max_length=4000, markdown_link="[{label}]({url})"),
 }
-"""The services whose rules Apprise does not fully describe, by their plugin's secure scheme.
+"""The services whose rules Apprise does not fully describe, by the URL scheme of their plugin (its TLS form).
 
 Teams (``workflow``) accepts 28 kB including the card around the text, and needs an empty line to break a line.
 """
@@ -81,7 +87,12 @@ Teams (``workflow``) accepts 28 kB including the card around the text, and needs
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Post:
-    """One request to a service. ``completes`` holds the keys of the notifications whose text ends in it."""
+    """One request to a service.
+
+    ``tone`` is the message's colour, and ``url`` is the link to its incident. ``completes`` holds the keys of the
+    notifications that are fully delivered once this post is accepted. If a text takes several posts, only the last has
+    keys.
+    """
 
     title: str
     body: str
@@ -91,10 +102,10 @@ class Post:
 
 
 def build_posts(entries: Sequence[Entry], dialect: Dialect) -> list[Post]:
-    """Lay out one message in full, or a digest with the first line, the lead and the link of each."""
+    """Lay out a single message in full, or several as a digest with the first line, lead and link of each."""
     if len(entries) == 1:
         return _posts(entries, _message_lines(entries[0], dialect), dialect)
-    # A digest is split between its entries, so that a post that fails repeats no others.
+    # A long digest is split between entries, so that retrying a failed post repeats no entry that was delivered.
     groups: list[list[Entry]] = [[]]
     for entry in entries:
         text_with_entry = dialect.newline.join(_digest_lines([*groups[-1], entry], dialect))
@@ -132,7 +143,10 @@ def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
 
 
 def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[str]:
-    """Render a line in as many pieces as the limit needs. Cutting before rendering keeps every escape whole."""
+    """Yield a line in as many pieces as the length limit requires, each formatted by ``render``.
+
+    The line is cut before it is rendered, so that no cut separates a backslash from the character that it escapes.
+    """
     while not dialect.fits(render(line)):
         size = _longest_fitting_start(line, render, dialect)
         # Cut after a space, if there is one in the second half.

@@ -1,4 +1,8 @@
-"""Layout shared by the destinations: the colour of a message, and the order of a digest (pure)."""
+"""Layout shared by the destinations: the colour of a message, and the order of a digest (pure).
+
+A *digest* is one message that combines several notifications. A notification's kind (``notify``) is "trigger" for a
+page, "update", "resolve" for the end of an incident, or "ticket" for a problem that can wait.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -10,7 +14,7 @@ from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 
 Tone = Literal["failure", "warning", "info", "success"]
-"""The colour of a message. The names are Apprise's notification types."""
+"""The colour of a message. The names are the notification types of the Apprise library."""
 
 SYMBOLS: dict[Tone, str] = {"failure": "🔴", "warning": "🟠", "info": "🔵", "success": "🟢"}
 
@@ -27,20 +31,20 @@ class Entry:
 
     @property
     def tone(self) -> Tone:
-        """The colour of the message. An end is green only if the recovery was measured."""
+        """The colour of the message. An end is green only if the recovery was measured, not merely declared."""
         if self.notification.is_end:
             return "success" if self.message.is_all_clear else "info"
         return _TONES[self.notification.notify]
 
 
 def digest_entries(notifications: Sequence[Notification], context: MessageContext) -> list[Entry]:
-    """Order notifications for a digest: the most urgent incident first, and each incident's own in their order."""
+    """Return the entries of a digest: the most urgent incident first, and within an incident in the given order."""
     groups = sorted(_by_incident(notifications), key=lambda group: _urgency(_most_urgent_current(group)))
     return [Entry(notification, compose(notification, context)) for group in groups for notification in group]
 
 
 def digest_headline(entries: Sequence[Entry]) -> Entry:
-    """Return the entry that stands for a digest, with the number of the others in its heading."""
+    """Return the most urgent entry as the headline of a digest, with a count such as "(+2 more)" in its heading."""
     groups = _by_incident([entry.notification for entry in entries])
     first = min(map(_most_urgent_current, groups), key=_urgency)
     message = next(entry.message for entry in entries if entry.notification is first)
@@ -56,7 +60,11 @@ def _by_incident(notifications: Sequence[Notification]) -> list[list[Notificatio
 
 
 def _most_urgent_current(group: Sequence[Notification]) -> Notification:
-    """Return the most urgent of an incident's notifications since it last ended or reopened."""
+    """Return the most urgent of an incident's notifications since it last ended or reopened.
+
+    For a page and then a resolve, this is the resolve, because the page is out of date. For a page and then an update,
+    it is the page.
+    """
     has_ended = group[-1].is_end
     current = takewhile(lambda notification: notification.is_end == has_ended, reversed(group))
     return min(current, key=_urgency)

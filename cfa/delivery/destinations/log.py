@@ -32,6 +32,7 @@ class LogDestination:
     """
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be written again periodically."""
 
     def __init__(self, path: Path, context: MessageContext, name: str = LOG) -> None:
         self.name = name
@@ -39,7 +40,7 @@ class LogDestination:
         self._context = context
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-pages")
 
-    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
+    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- part of the interface
         """Append the page. Raises :class:`DeliveryFailed` if the file cannot be written."""
         text = log_entry(notification, self._context)
         try:
@@ -58,7 +59,9 @@ class LogDestination:
 def log_entry(notification: Notification, context: MessageContext) -> str:
     """Return a notification's text in the log. Scripts parse its first line: ``HEADING subject · TIME · KEY``.
 
-    The subject is the title for services. Otherwise it is the scope, and the title follows on the next line.
+    If the incident is about the user's services or about slowness, the subject is the message's title. Otherwise the
+    subject is the incident's scope, which says where the problem is (such as ``zone az1``), and the title follows on
+    the next line.
     """
     incident = notification.incident
     message = compose(notification, context)

@@ -2,8 +2,8 @@
 
 A mail's Message-ID is derived from its notification. A mail that is sent twice after a crash therefore has the same id,
 and many mailboxes keep one copy. Later mails refer to both the incident's first ticket and its first page (RFC 5322
-§3.6.4), because a recipient may have received only one of them. They also keep the first subject, which Gmail needs for
-threading.
+§3.6.4), because a given recipient may have received the ticket but not the page, or the reverse. Later mails also keep
+the first subject, which Gmail needs for threading.
 
 This uses aiosmtplib rather than the blocking smtplib. An unresponsive server would hold a worker thread until the
 socket times out at each step, whereas a coroutine is cancelled with the attempt and closes its connection.
@@ -45,12 +45,14 @@ RESPONSE_SECONDS = 600.0
 """A server may take minutes per command, and ten for a message that it already has (RFC 5321 §4.5.3.2)."""
 QUIT_SECONDS = 5.0
 DEFAULT_REGION = "local"
+"""The region's name if the configuration sets none. It is left out of subjects."""
 
 
 class SmtpDestination:
     """A mail destination. It connects for each mail: mails are rare, and an idle connection would be dead by then."""
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be mailed again periodically."""
 
     def __init__(self, name: str, config: SmtpConfig, context: MessageContext) -> None:
         self.name = name
@@ -58,11 +60,18 @@ class SmtpDestination:
         self._context = context
 
     async def send(self, notification: Notification, now: float) -> str | None:
-        """Send one mail. Raises ``DeliveryFailed``."""
+        """Send one mail, and return a remark if some addresses were refused for good. Raises ``DeliveryFailed``.
+
+        After a partial delivery, ``notification.only`` lists the recipients that still need the mail. Empty means all.
+        """
         return await self._post(self._build([notification], now), notification.only)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """Send each recipient one mail with the notifications that it has yet to get. Raises ``DeliveryFailed``."""
+        """Send each recipient one mail with the notifications that it has yet to get. Raises ``DeliveryFailed``.
+
+        The exception tells the caller which notifications have reached everybody (``accepted``), and which recipients
+        still need each of the others (``left``). Both identify a notification by its key.
+        """
         everybody = self._config.recipients
         remark = None
         failure = None
@@ -79,7 +88,7 @@ class SmtpDestination:
         if failure is None:
             return remark
         failure.accepted = frozenset(key for key, names in recipients_left.items() if not names)
-        # A notification that has reached nobody is simply sent to all again.
+        # A notification that has reached nobody gets an empty tuple, which means that the retry goes to everybody.
         failure.left = {
             key: tuple(names) if len(names) < len(everybody) else () for key, names in recipients_left.items()
         }
@@ -101,7 +110,11 @@ class SmtpDestination:
         return build_mail(notifications[0], self._context, config.sender, config.recipients, now)
 
     async def _post(self, message: EmailMessage, only: tuple[str, ...]) -> str | None:
-        """Send to the recipients in ``only``, or to all if it is empty. Only deferred (4xx) recipients are retried."""
+        """Send to the recipients in ``only``, or to all if it is empty. Return a remark if some were refused for good.
+
+        Raises ``DeliveryFailed`` if the mail has reached nobody, or if the server has deferred some recipients (4xx).
+        Once somebody has the mail, only the deferred recipients are retried.
+        """
         recipients = [name for name in self._config.recipients if not only or name in only]
         if not recipients:  # the remaining recipients are no longer configured
             return None
@@ -110,6 +123,7 @@ class SmtpDestination:
             return None
         text = "; ".join(f"refused for {name}: {code} {reply}" for name, (code, reply) in refused.items())
         deferred = tuple(name for name, (code, _) in refused.items() if code < 500)
+        # If ``only`` is set, an earlier attempt has reached the other recipients.
         has_reached_somebody = bool(only) or len(refused) < len(recipients)
         if not has_reached_somebody:
             raise DeliveryFailed(text, permanent=not deferred)
@@ -177,7 +191,10 @@ def message_id(sender: str, key: str) -> str:
 
 
 class _IdHeader(UnstructuredHeader, BaseHeader):
-    """Message ids, one on each line. Older Pythons encode a long id, which breaks threads (RFC 2047 §5)."""
+    """A header that lists message ids, one on each line and unencoded.
+
+    Older Pythons encode a long id when they fold the line, and mail clients then lose the thread (RFC 2047 §5).
+    """
 
     def fold(self, *, policy: Policy) -> str:
         if not self.isascii():
@@ -195,17 +212,21 @@ def build_mail(
     incident = notification.incident
     labels = notification.labels
     message = new_message(sender, recipients, now)
+
     audience = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
     message["Message-ID"] = message_id(sender, f"{notification.key}@{audience}")
     root_ids = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
     starts_thread = message["Message-ID"] in root_ids
-    # The first page refers only to the ticket that may have come before it. Every later mail refers to both.
+    # A thread starts with the first ticket or the first page. That ticket refers to nothing, that page refers to the
+    # ticket that may have come before it, and every later mail refers to both.
     parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if starts_thread else root_ids
     if parent_ids:
         message["In-Reply-To"] = _IdHeader("In-Reply-To", parent_ids[-1])
         message["References"] = _IdHeader("References", " ".join(parent_ids))
+
     content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
+    # ``notification.title`` stays the same throughout the incident, so that the subject does too.
     subject = _subject(replace(content, heading=urgency, title=notification.title or content.title), labels["region"])
     message["Subject"] = one_line(subject if starts_thread else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
@@ -217,7 +238,7 @@ def build_mail(
 
 
 def _thread_root_keys(incident: str) -> tuple[str, str]:
-    """Return the keys of the notifications that can start an incident's mail thread."""
+    """Return the keys of the notifications that can start a thread: the first ticket and first page ("trigger")."""
     return f"{incident}/ticket/1", f"{incident}/trigger/1"
 
 
@@ -241,7 +262,7 @@ def build_digest(
 
 
 def _subject(content: Message, region: str) -> str:
-    """Return the first line, after the region's name if it was given one."""
+    """Return a message's first line, preceded by ``[region]`` if the configuration names a region."""
     prefix = "" if region == DEFAULT_REGION else f"[{region}] "
     return replace(content, heading=prefix + content.heading).first_line
 

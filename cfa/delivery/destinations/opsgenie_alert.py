@@ -1,8 +1,11 @@
 """Turn a notification into requests to Opsgenie's Alert API, which Jira Service Management shares (pure).
 
-Every request names the alert by an alias made from the incident's id. Opsgenie keeps one open alert for each alias, so a
-repeated request opens no second alert, and closing one needs no memory (https://docs.opsgenie.com/docs/alert-api).
-A ticket has its own alias: if its incident later pages, that must be a new alert, or nobody would be notified.
+Every request names the alert by an alias made from the incident's id. Opsgenie keeps one open alert for each alias, so
+a repeated request opens no second alert, and no id of Opsgenie's has to be stored in order to close the alert
+(https://docs.opsgenie.com/docs/alert-api).
+
+An incident's ticket and its page have different aliases, which differ in a suffix. If a ticket later becomes a page,
+that must be a new alert, or nobody would be notified.
 """
 
 import html
@@ -15,10 +18,15 @@ from fivenines_core.model.plain_text import shorten
 MAX_MESSAGE_CHARS = 130
 MAX_DESCRIPTION_CHARS = 15_000
 TICKET_PRIORITY = 4
+"""Opsgenie's priority P4 (low), which :mod:`cfa.delivery.destinations.apprise_plugin` gives to non-urgent alerts."""
 
 
 class AlertRequest(NamedTuple):
-    """One request. ``text`` is the description of a new alert and otherwise a note."""
+    """One request, which :mod:`cfa.delivery.destinations.apprise_plugin` sends.
+
+    ``text`` is the description of a new alert, or a note to add to an existing one. Only "create" uses ``message``,
+    which is the alert's title, and ``is_urgent``, which is true for a page.
+    """
 
     action: Literal["create", "notes", "acknowledge", "close"]
     alias: str
@@ -28,7 +36,11 @@ class AlertRequest(NamedTuple):
 
 
 def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
-    """Return the requests for one notification."""
+    """Return the requests for one notification.
+
+    The notification's ``events`` each say whether to open ("trigger"), update or resolve an alert, and give the suffix
+    of that alert's alias. ``dedup_prefix`` keeps apart the aliases of regions that share an Opsgenie account.
+    """
     notification = entry.notification
     note = _escape(entry.message.text, MAX_DESCRIPTION_CHARS)
     requests = []
@@ -55,5 +67,6 @@ def _escape(text: str, max_chars: int) -> str:
         excess = len(escaped) - max_chars
         if excess <= 0:
             return escaped
-        # One character grows to at most five, so removing this many never removes more than is needed.
+        # Escaping turns one character into at most five, so removing a fifth of the excess never removes too much. The
+        # loop repeats until the text fits.
         text = shorten(text, len(text) - max(1, excess // len("&amp;")))

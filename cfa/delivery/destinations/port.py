@@ -11,11 +11,19 @@ MAX_RETRY_AFTER_SECONDS = 300.0
 class DeliveryFailed(Exception):
     """The destination did not accept the notification. The message gives the reason, without secrets.
 
-    ``wait_seconds`` is the delay that the destination requested (``Retry-After``), capped at
-    :data:`MAX_RETRY_AFTER_SECONDS`. ``permanent`` means that retries will fail until the configuration changes. The
-    outbox still retries, but also notifies the fallback destination at once. After a partial delivery, ``only`` lists
-    the recipients that still need the message. If a batch took several messages, ``accepted`` holds the keys of the
-    notifications that were delivered before the failure, and ``left`` replaces ``only`` for the keys that it has.
+    The attributes tell the outbox, which queues and retries notifications, how to go on:
+
+    * ``wait_seconds`` is the delay that the destination requested (``Retry-After``), capped at
+      :data:`MAX_RETRY_AFTER_SECONDS`.
+    * ``permanent`` means that retries will fail until the configuration changes. The outbox still retries, but the
+      fallback destination is notified at once.
+    * ``only`` lists the recipients that still need the message after a partial delivery. Empty means all.
+
+    A client that was given several notifications at once may set two more attributes before it raises the error:
+
+    * ``accepted`` holds the keys (``Notification.key``) of the notifications that were delivered despite the failure.
+    * ``left`` maps a notification's key to the recipients that still need that notification. For a notification
+      without an entry, ``only`` applies.
     """
 
     def __init__(
@@ -39,7 +47,10 @@ class DestinationClient(Protocol):
 
     @property
     def refresh_seconds(self) -> float | None:
-        """The interval for resending an incident while it is open and shortly after; None if once is enough."""
+        """The interval for resending an incident while it is open and shortly after; None if once is enough.
+
+        Alertmanager needs this, because it lets an alert expire unless the alert is repeated.
+        """
         ...
 
     async def send(self, notification: Notification, now: float) -> str | None:
@@ -59,5 +70,8 @@ class BatchingDestination(Protocol):
     """A destination that can send several notifications in one message."""
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """Make one attempt to deliver all notifications in as few messages as possible, like :meth:`DestinationClient.send`."""
+        """Make one attempt to deliver all notifications in as few messages as possible.
+
+        The result and the errors are those of :meth:`DestinationClient.send`.
+        """
         ...

@@ -1,4 +1,4 @@
-"""Send notifications to a Slack incoming webhook, whose secret URL is read from a file (shell)."""
+"""Send notifications to a Slack incoming webhook, whose URL is a secret (shell)."""
 
 from collections.abc import Sequence
 
@@ -17,13 +17,14 @@ class SlackDestination:
     """A destination that posts one Slack message per notification, or one for a batch."""
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be posted again periodically."""
 
     def __init__(self, name: str, url: SecretSource, context: MessageContext, access: Access = NO_CREDENTIALS) -> None:
         self.name = name
         self._context = context
         self._poster = JsonPoster(url, access)
 
-    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
+    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- part of the interface
         """Post one message. Raises ``DeliveryFailed``."""
         await self._poster.post(build_message(Entry(notification, compose(notification, self._context))))
 
@@ -34,6 +35,7 @@ class SlackDestination:
             try:
                 await self._poster.post(build_digest(entries[start : start + MAX_DIGEST_ENTRIES]))
             except DeliveryFailed as failure:
+                # The earlier messages have arrived, so their notifications must not be retried.
                 failure.accepted = frozenset(entry.notification.key for entry in entries[:start])
                 raise
 

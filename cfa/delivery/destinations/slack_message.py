@@ -1,8 +1,11 @@
 """Lay out messages as Slack blocks (pure).
 
+A message has a first line, a *lead* that says since when and how badly something fails, a row for each service, *facts*
+(labelled lines, some of which quote what a service sent) and links. An ``Entry`` is a notification with its message.
+
 Slack's ``mrkdwn`` has no way to escape ``*``, ``_`` or a backtick, so text from users and services goes only into
-``plain_text`` and ``rich_text`` elements, which Slack does not parse. It rejects a message with an empty text or one
-beyond a limit (https://docs.slack.dev/reference/block-kit/blocks).
+``plain_text`` and ``rich_text`` elements, which Slack does not parse. Slack rejects a message in which any text is
+empty or too long (https://docs.slack.dev/reference/block-kit/blocks).
 """
 
 import re
@@ -110,7 +113,7 @@ def _quote(fact: Fact) -> Block:
 
 
 def _links(links: Sequence[Link]) -> Block:
-    """Return a line of links. Beside a button, Slack would show a warning, because no server responds to the click."""
+    """Return a line of links. They are not buttons, because Slack shows a warning if no server responds to a click."""
     line: list[Block] = []
     for link in links:
         if line:

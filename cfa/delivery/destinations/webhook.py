@@ -30,6 +30,7 @@ class WebhookDestination:
     """Posts each notification once; ``Idempotency-Key`` lets the receiver drop a delivery repeated after a crash."""
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be posted again periodically."""
 
     def __init__(
         self,
@@ -51,6 +52,7 @@ class WebhookDestination:
         """Post one notification. Raises ``DeliveryFailed``."""
         payload = webhook_body(notification, self._context, self._dedup_prefix)
         body = msgspec.json.encode(payload)
+        # "notice" is the notification's unique key, which is the same on every attempt.
         headers = {"Idempotency-Key": payload["notice"]}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(read_secret(self._secret_file).encode(), body, now)
