@@ -1,8 +1,9 @@
 """Decide when to report every incident again, because an exception may have lost one of their events (pure).
 
-A detector changes its state, and returns the event once. If an exception comes between that and the planner, the
-incident is open and nobody has been paged. So after any exception, all incidents go through triage and the planner
-again. Both compare states, so an incident that had arrived causes no message.
+A detector that opens an incident returns the event only once. The event then passes through triage, which applies
+mutes and acknowledgements, to the planner, which decides on the notifications. If an exception loses the event on that
+way, the incident is open and nobody has been paged. So after any exception, all incidents go through triage and the
+planner again. Both compare each incident with what they already know, so nobody is notified twice.
 """
 
 from math import inf
@@ -14,7 +15,10 @@ REPEAT_SECONDS = 5.0
 
 
 class ReportAfterFault:
-    """The schedule of these reports: at once after an exception in ``faults``, and then at a bounded rate."""
+    """The schedule of these reports: at once after an exception, and then at a bounded rate.
+
+    ``faults`` catches the exceptions during evaluation, and counts them.
+    """
 
     def __init__(self, faults: FaultBarrier) -> None:
         self._faults = faults

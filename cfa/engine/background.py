@@ -49,11 +49,12 @@ class BackgroundTasks(Collector):
                 return
 
     async def report_failures(self, committer: Committer) -> None:
-        """Open a ticket for each task that fails. Runs until cancelled."""
+        """Open a ticket for each task that fails, and close it once the task is healthy. Runs until cancelled."""
         while True:
             now = self._clock()
             has_failures = any(task.is_unhealthy(now) for task in self.tasks.values())
-            # Recently closed tickets count too, so that one that an operator resolved is not opened again.
+            # The committer passes ``evaluate`` the open incidents and those closed after ``since``, and stores the
+            # resulting events. With the closed tickets, ``evaluate`` avoids reopening one that an operator resolved.
             since = now - HEALTHY_AFTER_SECONDS if has_failures else None
             await committer.decide(partial(evaluate, self.tasks, now=now), since=since)
             await self._sleep(POLL_SECONDS)

@@ -1,6 +1,12 @@
 """Move open incidents about checks from the scan to the detector for checks, for snapshots up to version 10 (pure).
 
-Each keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
+The scan (``evaluator.tables``) is the detector that searches for the scope of failed DynamoDB probes. Up to snapshot
+version 10 it handled the checks of services too, which now have their own detector (``evaluator.checks``). A moved
+incident keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
+
+The scan counts failures by *path*: the canary host, the endpoint, the address and the other dimensions of a probe. In
+the path of a check, ``table`` is the service, ``endpoint`` the check, ``router`` the address that was probed, and
+``observer_zone`` the canary's location.
 """
 
 from dataclasses import replace
@@ -24,12 +30,15 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
     if not any(is_check(path.operation) for path in paths):
         return
     for old in list(scan.open):
+        # ``failed_places`` holds the old alert's number of failures on each path, by the index of the path.
         failures = {paths[index]: count for index, count in old.tally.failed_places.items()}
         is_only_about_checks = bool(failures) and all(is_check(path.operation) for path in failures)
         if old.incident is not None and is_only_about_checks:
             scan.open.remove(old)
             alerts = _to_alerts(evaluator, old, old.incident, failures)
             _update_triage(evaluator, evaluator.checks.adopt(old.incident, alerts))
+    # The scan keeps a score, its evidence, for each scope; ``node`` is a scope's index. Failed checks have raised these
+    # scores, so clear all but those of the alerts that stay, and drop the candidates for new alerts.
     is_still_open = np.zeros(evaluator.statistics.evidence.size, np.bool_)
     is_still_open[[alert.node for alert in scan.open]] = True
     evaluator.statistics.evidence.reset(is_still_open)
@@ -37,10 +46,11 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
 
 
 def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
-    """Give each service of an adopted incident the page, acknowledgement and mutes that the whole had."""
+    """Give each service's alert in a moved incident the page, acknowledgement and mutes of the incident as a whole."""
     triaged = evaluator.triage.incidents.get(incident.id)
     if triaged is None:
         return
+    # For an incident without alerts, ``alerts_of`` derives them from the incident's own fields.
     whole = replace(triaged.view(incident), alerts=())
     triaged.alerts = list(alerts_of(whole))
     triaged.incident = incident
@@ -49,7 +59,10 @@ def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
 def _to_alerts(
     evaluator: EvaluatorState, old: ProbeAlert, incident: Incident, failures: dict[AttemptPath, int]
 ) -> list[Alert]:
-    """Return one alert for each service, and mark each target that failed as down until it has a good result."""
+    """Return one new alert for each service in ``failures``, and record those failures in the detector for checks.
+
+    In an outage, each failed target (one check at one address) is marked as down until it has a good result.
+    """
     last_failure_at = old.tally.last_failure_at
     stored_examples = msgspec.convert(old.tally.examples, list[FailureExample], from_attributes=True)
     examples = {example.endpoint: example for example in stored_examples}
@@ -79,13 +92,18 @@ def _to_alerts(
 
     for alert in alerts.values():
         if len(alerts) == 1:
-            alert.scope = incident.scope  # another scope would be announced as a change
+            alert.scope = incident.scope  # a newly computed scope might differ, and be announced as a change
         else:
             evaluator.checks.monitor(alert.service).votes.update_scope(alert)
     return sorted(alerts.values(), key=lambda alert: alert.service)
 
 
 def _firing_alert(service: str, incident: Incident) -> Alert:
+    """Return an alert that has already fired, of the kind that fits the old incident.
+
+    An incident about one canary location gives a ``location`` alert, and any other page an ``outage`` alert. The rest
+    become ``chronic`` alerts, which are about a low failure rate that lasts.
+    """
     location = incident.scope.get("observer_zone", "")
     kind: AlertKind
     if location:

@@ -1,7 +1,8 @@
 """Define what the engine needs of the optional counter pipeline, :mod:`cfa.bulk` (pure).
 
-That is a second loop, which evaluates request counters for many tables. It has incidents of its own, but shares the
-database and the journal of operator actions with the engine.
+The counter pipeline is a second loop beside the engine's, which evaluates request counters for many DynamoDB tables. It
+has incidents of its own, but shares the database with the engine. That includes the journal, the stored list of
+operator actions such as acknowledgements and silences.
 """
 
 from typing import Protocol
@@ -13,10 +14,10 @@ class CounterPipelinePort(Protocol):
     """The counter pipeline, as the engine sees it."""
 
     def open_incidents(self) -> list[Incident]:
-        """Return its open incidents, which the engine must not close."""
+        """Return the pipeline's open incidents, which the engine must not close."""
 
     def is_quiet(self, incident: Incident) -> bool:
-        """Return whether an incident is one of its own, and is recovering."""
+        """Return whether an incident belongs to the pipeline, and is open only until its recovery is confirmed."""
 
     async def apply_actions(self) -> None:
         """Apply the new operator actions in the journal."""

@@ -1,7 +1,11 @@
 """Learn from the probes which zone and which service each component belongs to (pure).
 
-A silence for a zone must cover that zone's routers, and one for a service that service's checks. No configuration
-lists these. They follow from the *paths* (host, endpoint, router, storage node) that probes have taken.
+A scope says what an incident or a silence is about, such as ``{"router": "10.0.0.5:443"}``. A silence for a zone must
+also cover the routers in that zone, and a silence for a service must cover the checks of that service. No configuration
+says what belongs where, so this module learns it from the *paths* that probes have taken.
+
+A path names the canary host, the endpoint, the router and the storage node of a probe. In the path of a check,
+``endpoint`` is the check's name, ``router`` the address that was probed, and ``table`` the service.
 """
 
 from collections.abc import Mapping
@@ -13,7 +17,11 @@ from fivenines_core.model.subject import service_of
 
 
 class EnclosingScopes:
-    """The zones and services of the components in ``cube``'s paths, and the zones of the scraped ``servers``."""
+    """The zone and the service of each known component.
+
+    ``cube`` holds the growing list of all paths seen so far. ``servers`` adds the zones of the servers whose metrics
+    are scraped.
+    """
 
     def __init__(self, region: str, cube: Cube, servers: ServersView) -> None:
         self._region = region

@@ -5,7 +5,11 @@ evaluates and commits in order, so a snapshot of the evaluator always matches it
 notification to be delivered. Entries that cause no event are committed only with the next snapshot.
 
 After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
-deterministic, so it finds the same incidents (:mod:`cfa.engine.replay`).
+deterministic, so it finds the same incidents (:mod:`cfa.engine.replay`). This is called a replay. Operator actions are
+stored in a journal with their position in the feed, so that a replay applies them at the same point.
+
+Two inputs do not come from the feed: operator actions, and the pings by which scheduled jobs report their runs. The
+committer stores each incident event together with the notifications that the planner decides on.
 """
 
 import asyncio
@@ -60,7 +64,7 @@ TICK_SECONDS = 1.0
 SNAPSHOT_SECONDS = 5.0
 """The least time between two scheduled snapshots."""
 FIRST_READ_SECONDS = 30.0
-"""After a start, the clock waits this long for the feed, which may hold minutes of entries that the snapshot lacks."""
+"""How long after a start the evaluator's timers wait for the feed, which may hold minutes of unread entries."""
 MAX_BACKOFF_SECONDS = 5.0
 YIELD_SECONDS = 0.02
 """Time spent evaluating entries before yielding to the API and the deliveries."""
@@ -89,7 +93,7 @@ class Engine:
         self.evaluator = evaluator
         self.committer = Committer(store, planner, clock, monotonic)
         self.counter_pipeline: CounterPipelinePort | None = None
-        """Set after the start, if bulk counters are configured."""
+        """The optional second loop, which evaluates request counters and has its own incidents. Set after the start."""
         self._store = store
         self._clock = clock
         self._monotonic = monotonic
@@ -99,19 +103,23 @@ class Engine:
         # The feed, and the position in it.
         self._feed = feed
         self._merged_feed = feed if isinstance(feed, JournaledFeed) else None
+        """The same feed, if it merges the entries of several collectors; otherwise None."""
         self._feed_status = FeedStatus()
         self._replay = Replay()
         self._has_read_backlog = False
-        """True once the entries that were waiting at the start have been evaluated, or cannot be had."""
+        """True once the entries that were waiting at the start have been evaluated, or a read has failed."""
         self.cursor = 0
         self._received_at = NEVER
         """The collector's time of the entry at the cursor."""
         self.last_entry_at: float | None = None
         """Monotonic time of the last entry; None before the first entry of this process run."""
         self.missed_entries = asyncio.Event()
-        """Set when the statistics may lack results that are no longer in the feed."""
+        """Set when the statistics may lack results that have left the feed. :mod:`cfa.engine.rebuild` waits for it."""
         self.responding_cells: set[Cell] = set()
-        """The combinations of zone, endpoint, operation and connection type that have responded to a probe."""
+        """The combinations of zone, endpoint, operation and connection type that have responded to a probe.
+
+        The API reports the engine as ready only once there are enough of them.
+        """
 
         # The inputs that do not come from the feed.
         self._actions = ActionQueue(evaluator)
@@ -130,7 +138,8 @@ class Engine:
         self.step_seconds = 0.0
         self._has_step_failed = False
 
-        # The planner asks the detectors for what an incident does not say.
+        # A stored incident does not say whether it fails right now, or what its latest figures (failure counts and the
+        # like) are. The planner asks the detectors for both through these callbacks.
         self._current_incidents: dict[str, Incident] = {}
         self._current_incidents_at = -TICK_SECONDS
         planner.faults = evaluator.faults
@@ -153,6 +162,7 @@ class Engine:
         planner = Planner(routes, config.region, config.inventory)
         snapshots = await store.run(store.snapshots)
         for snapshot in snapshots:
+            # ``judgement`` is the serialised evaluator, and ``answered`` the serialised ``responding_cells``.
             try:
                 evaluator = factory.restore(config, snapshot.judgement)
                 cells = msgspec.json.decode(snapshot.answered, type=set[Cell])
@@ -179,7 +189,7 @@ class Engine:
         self._collector_clock.set(max(self._clock(), snapshot.received_at))
 
     async def _load_stored_state(self) -> None:
-        """Load what the database has besides the snapshot, or has in a newer version."""
+        """Load the state that a snapshot does not hold, and the state that was stored after the snapshot was taken."""
         store = self._store
         evaluator = self.evaluator
         evaluator.started_at = self._clock()
@@ -212,7 +222,10 @@ class Engine:
         return result
 
     async def wait_for_snapshot(self) -> None:
-        """Return once a change to the evaluator that no replay would repeat is in a stored snapshot."""
+        """Ask for a snapshot, and return once it is stored.
+
+        Call this after changing the evaluator from outside the loop, because a replay would not repeat that change.
+        """
         self._snapshots.has_changes = True
         while self._snapshots.has_changes or self._uncommitted:
             await asyncio.sleep(TICK_SECONDS / 3)
@@ -227,7 +240,7 @@ class Engine:
         return has_just_started and not self._has_read_backlog
 
     def can_save(self) -> bool:
-        """Return False while commits fail even in memory. Nobody can be paged in that state."""
+        """Return False while commits fail, even with the database held in memory. Nobody can be paged in that state."""
         return self.committer.error is None
 
     @property
@@ -257,7 +270,7 @@ class Engine:
 
     @property
     def is_evaluating(self) -> bool:
-        """True if entries arrive, and the latest did not fail as a whole."""
+        """True if entries arrive, and no exception aborted the evaluation of the latest entry."""
         return self.is_receiving and not self._has_step_failed
 
     # --- The loop ---
@@ -295,7 +308,8 @@ class Engine:
 
     async def _read(self) -> list[FeedEntry]:
         """Return the next entries, ticking the evaluator every second while waiting for them."""
-        # With only jobs, no entry ends the first wait, and until it ends the collector is not known to work.
+        # If only jobs are configured, no entry will arrive to end a wait. The first read then does not wait, so that
+        # the status shows at once whether the collector can be reached.
         may_wait = self._feed_status.is_known or self.config.inventory.expects_results
         wait_seconds = WAIT_SECONDS if may_wait else 0.0
         reading = asyncio.ensure_future(self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=wait_seconds))
@@ -329,7 +343,8 @@ class Engine:
 
     async def _tick(self) -> None:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
-        # The canaries would look silent for as long as the engine was away, although their results are about to come.
+        # After a restart, wait for the first entry. A tick before it would find the canaries silent for as long as the
+        # engine was away, although their results are waiting in the feed.
         is_starting = self.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
         if is_starting and self.cursor > 0:
             return
@@ -422,7 +437,7 @@ class Engine:
                 future.set_result(result)
 
     async def _apply_action(self, action: OperatorAction) -> ActionResult:
-        # The action would be recorded at a position that the earlier run has committed already.
+        # Refuse actions during a replay: they would be recorded at a position that is already committed.
         if self._replay.is_behind(self.cursor):
             return CATCHING_UP
         at = max(self.now(), self._received_at)
@@ -437,7 +452,8 @@ class Engine:
 
         self._uncommitted = True
         recorded, events = self._actions.perform(action, after=self.cursor, at=at)
-        # The counter pipeline reads the actions on its own incidents from the journal.
+        # The evaluator does not know ``stored``, so the action is applied to that incident here. The counter pipeline's
+        # incidents are left alone, because the pipeline reads the action from the journal and applies it itself.
         if stored is not None and not self._is_counter_incident(stored):
             events = [apply_to_stored_incident(stored, recorded)]
         self._snapshots.has_changes = True
@@ -453,8 +469,9 @@ class Engine:
     ) -> ActionRejection | None:
         """Return the rejection, if any, of an action on a stored incident that the evaluator does not know.
 
-        Such an incident is closed, belongs to the counter pipeline, is about the engine itself, or was orphaned by a
-        lost snapshot. ``unknown`` is the rejection to return for an orphan.
+        Such an incident is closed, belongs to the counter pipeline, is about the engine itself, or is an orphan: still
+        open in the database, although the snapshot that held it was lost. An orphan accepts annotations such as notes.
+        Any other action on it gets the rejection ``unknown``.
         """
         if incident.state == "closed" or incident.is_internal or self._is_counter_incident(incident):
             return validate_incident_action(action, incident)
@@ -473,7 +490,7 @@ class Engine:
         if not has_jobs or self._replay.is_behind(self.cursor) or self._actions.is_replaying:
             return
         await self.pings.step(self._save_jobs)
-        # With only jobs, no entry will set the clock or end the catching up.
+        # Normally a feed entry sets the clock and ends the replay. If only jobs are configured, no entry will arrive.
         if not self.config.inventory.expects_results:
             self._collector_clock.set(self._clock())
             await self._finish_catching_up()
@@ -486,7 +503,8 @@ class Engine:
     # --- Saving ---
 
     def _snapshot_due(self) -> bool:
-        # After a crash, the engine counts as off since its last snapshot. An old one would excuse a job's missed run.
+        # A job is not blamed for a ping that was due while the engine was off, and after a crash the engine counts as
+        # off since its last snapshot. So take snapshots often while a ping is due, or a missed run might be excused.
         if self.evaluator.jobs.expects_ping(self.now()):
             self._snapshots.has_changes = True
         return self._snapshots.is_due(self._monotonic(), self.step_seconds)
@@ -505,7 +523,8 @@ class Engine:
         )
         if self._merged_feed is None:
             return commit
-        # A replay must merge the collectors' entries in the same order.
+        # A replay must merge the collectors' entries in the same order, so the order is stored too. Each of ``runs`` is
+        # a sequence of consecutive entries from one collector.
         forget_runs_after, runs = self._merged_feed.drain_journal()
         return replace(commit, runs=runs, forget_runs_after=forget_runs_after)
 
@@ -532,7 +551,10 @@ class Engine:
         )
 
     async def _finish_catching_up(self) -> None:
-        """Store what differs after a replay, as when snapshots were lost or the configuration has changed."""
+        """Once the replay has ended, bring the stored incidents into line with those that the evaluator knows.
+
+        The two can differ if snapshots were lost or the configuration has changed.
+        """
         if self._replay.is_finished:
             return
         self._replay.is_finished = True
@@ -552,17 +574,18 @@ class Engine:
     # --- The planner's questions ---
 
     def _is_failing(self, incident: Incident, service: str) -> bool:
-        """Return whether an alert fails now."""
+        """Return whether the alert for ``service`` in this incident is failing now."""
         alert = self.evaluator.triage.alert(incident.id, service)
-        if alert is None:  # it is the counter pipeline's, or about the engine itself
+        if alert is None:  # the incident belongs to the counter pipeline, or is about the engine itself
             return self.counter_pipeline is None or not self.counter_pipeline.is_quiet(incident)
-        # What a backup held may be long over. It counts only once a new probe has confirmed it.
+        # An outage in a restored backup may be long over. It counts as failing only once a result from after the
+        # restore (``restored_at``, which is set when the replay ends) has confirmed it.
         if self._replay.is_from_backup:
             return False
         return self.evaluator.is_failing(incident, service, since=alert.restored_at or NEVER)
 
     def _with_figures(self, incident: Incident) -> Incident:
-        """Return a stored incident with its current figures, which are computed once for all messages of a moment."""
+        """Return a stored incident with its current figures. They are cached for a second, for bursts of messages."""
         if self._monotonic() - self._current_incidents_at >= TICK_SECONDS:
             self._current_incidents_at = self._monotonic()
             self._current_incidents = {each.id: each for each in self.evaluator.incidents()}

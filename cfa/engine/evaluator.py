@@ -4,8 +4,12 @@
 :meth:`Evaluator.step` updates the statistics, runs the detectors, and returns the incidents that opened, changed or
 closed. The attributes are described in :mod:`cfa.engine.evaluator_state`.
 
-A canary host that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored.
-The evaluator is "blind" while no canary reports at all.
+A canary is a process that probes. It runs *checks* of ordinary services, and probes of DynamoDB *tables*. A canary host
+that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored. The evaluator is
+"blind" while no canary reports at all.
+
+The detectors' events pass through *triage*, which applies acknowledgements and mutes (silences and maintenance
+windows). An incident's *figures* are its current statistics, such as the number of failures.
 
 The evaluator never reads a clock: it takes the time from entries, actions and :meth:`Evaluator.tick`. The same inputs
 in the same order therefore give the same events with the same incident ids, and a replay from a snapshot after kill -9
@@ -43,14 +47,16 @@ class Evaluator(EvaluatorState):
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events, in order.
 
-        Each part runs behind the fault barrier, so that an exception in one does not stop the others.
+        Each stage is called through ``faults.run``, which reports an exception under the given name and returns no
+        events, so that the other stages still run.
         """
         entry = self.config.inventory.renames.entry(entry)
         self._advance_clock(entry.received_at)
         run = self.faults.run
         is_from_canary = entry.vantage is Vantage.CANARY
 
-        # First comes what time alone has brought, before the entry can end a silence of the canaries.
+        # First apply the passing of time. Missing canaries are looked for both before and after the entry is ingested:
+        # before, to notice a gap in their reports, and after, to close that incident if this entry ends the gap.
         run("statistics", self.statistics.advance, self.at)
         run("servers", self.servers.prune, self.at)
         events = run("canaries", self._detect_missing_canaries, self.at)
@@ -63,6 +69,7 @@ class Evaluator(EvaluatorState):
         events += run("canaries", self._update_blindness, self.at)
         if self.tables and not self.is_blind:
             events += run("tables", self.tables.evaluate, self.at)
+        # A cut-off says that the central machine had lost its own network, so its canaries' failures are taken back.
         if entry.cut_off:
             events += run("checks", self.checks.retract, entry.cut_off, self.feed_at)
         elif is_from_canary:
@@ -95,11 +102,16 @@ class Evaluator(EvaluatorState):
                 readings=trusted_readings(entry.readings, host_is_recused=True),
                 excluded=trusted_readings(entry.excluded, host_is_recused=True),
             )
+        # ``excluded`` counts earlier attempts that are to be taken out of the statistics, as at an operator's request.
         run("statistics", self.statistics.exclude, entry.excluded)
         run("versions", self.versions.ingest, entry, self.at)
 
     def _prepare_counters(self, entry: FeedEntry) -> None:
-        """Record what a canary probes, or make sure that anybody else's counts have a detector."""
+        """Prepare the detection of failures in the request counts that servers and customers report.
+
+        Such counts create their detector when they first arrive. A canary's entry instead adds to ``probed_tables``,
+        the tables whose request counts that detector ignores because probes already cover them.
+        """
         if entry.vantage is not Vantage.CANARY:
             if entry.readings:
                 self.require_counters()
@@ -107,7 +119,8 @@ class Evaluator(EvaluatorState):
         for reading in entry.readings:
             series = reading.series
             self.probed_tables.add(series.table)
-            # The servers behind such an endpoint name the table without its service.
+            # An endpoint in ``endpoint_via`` probes the host of another endpoint. The servers there count the table
+            # ``shop/checkout`` as plain ``checkout``, so add that name too.
             if series.endpoint in self.config.endpoint_via:
                 self.probed_tables.add(part_of(series.table))
 
@@ -121,6 +134,7 @@ class Evaluator(EvaluatorState):
         self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
         if entry.readings or entry.unobserved or entry.health:
             self.canary_at = self.at
+        # The detector for tables is created by the first probe of a table. An episode is a run of failed probes.
         probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
         if self.tables or probes_tables:
             self.require_tables().follow_episode(entry)
@@ -154,21 +168,26 @@ class Evaluator(EvaluatorState):
     def _advance_clock(self, received_at: float) -> None:
         """Move the clock to an entry's time.
 
-        Only the feed itself can show that the collector's clock was set back. An entry that is merely older than a
-        timer or an operator's action has waited for the alarm engine, and moves nothing.
+        The collector's clock counts as set back only if this entry is older than the previous entry (``feed_at``). An
+        entry may also be older than ``self.at``, which timers and operator actions advance too. Such an entry has
+        merely waited to be read, and leaves ``self.at`` as it is.
         """
         at = feed_time(self.feed_at, float(received_at))
         has_jumped_in_this_run = self.at > self.started_at and at - self.at > BLIND_SECONDS
         if at < self.feed_at:
             self._set_back(ceil(self.feed_at - at))
         elif has_jumped_in_this_run and self.canary_at is not None:
-            # Nothing at all arrived: a clock was set forward, or the collector was away. The canaries were not silent.
+            # The time jumped with neither entries nor ticks in between: a clock was set forward, or the collector was
+            # away. That is no silence of the canaries, so move the time of their last report forward by the jump.
             self.canary_at += at - self.at
         self.at = max(self.at, at)
         self.feed_at = at
 
     def _set_back(self, seconds: int) -> None:
-        """Shift all stored times after the collector's clock was set back. Planned mutes keep their calendar times."""
+        """Shift all stored times after the collector's clock was set back.
+
+        Planned mutes, those that start in the future or repeat, keep their calendar times.
+        """
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
@@ -201,7 +220,10 @@ class Evaluator(EvaluatorState):
     # --- Jobs ---
 
     def step_jobs(self, pings: Iterable[tuple[str, Ping]], at: float) -> list[IncidentEvent]:
-        """Apply the pings of jobs, each with its service, and check their deadlines. No replay repeats this."""
+        """Apply the pings by which scheduled jobs report their runs, and check the jobs' deadlines.
+
+        Each ping comes with the name of its service. Pings are not in the feed, so a replay does not repeat this step.
+        """
         run = self.faults.run
         events = []
         # Each ping is triaged before the next, because the detector asks triage whether a job's failure had paged.
@@ -214,7 +236,10 @@ class Evaluator(EvaluatorState):
         return events + self._report_again_after_fault(at)
 
     def _forget_canaries(self, at: float) -> list[IncidentEvent]:
-        """Stop waiting for canaries once only jobs are left. No entry will arrive to close their incidents."""
+        """Stop waiting for canaries once only jobs are configured, and close all incidents that are not about jobs.
+
+        No feed entry will arrive that could close those incidents.
+        """
         if self.canary_at is None:
             return []
         self.at = max(self.at, at)
@@ -254,13 +279,13 @@ class Evaluator(EvaluatorState):
     # --- Incidents ---
 
     def _triage(self, events: list[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """Add the alerts to the detectors' events, and the changes that mutes and time have brought."""
+        """Pass the detectors' events through triage, and add the events that time has caused, as when a mute ends."""
         processed = self.triage.process_events(events)
         processed += self._with_current_figures(self.triage.review_all(at))
         return processed + self._report_again_after_fault(at)
 
     def _with_current_figures(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
-        """Update the figures in events that no detector caused: its latest event may be hours old."""
+        """Update the figures in events that triage made itself, from a copy of the incident that may be hours old."""
         if not events:
             return []
         current = {incident.id: incident for incident in self.faults.run("figures", self.incidents)}
@@ -271,7 +296,8 @@ class Evaluator(EvaluatorState):
         current = []
         for detector in self.detectors.values():
             for incident in detector.incidents():
-                # Once triage has dropped a closed incident, only the database has its notes and can take new ones.
+                # Leave out a closed incident that triage has forgotten. Only the database still has the notes that
+                # operators wrote on it, so the stored version must be used.
                 if incident.state == "open" or incident.id in self.triage.incidents:
                     current.append(self._with_triage(incident))
         return sorted(current, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
@@ -290,14 +316,16 @@ class Evaluator(EvaluatorState):
         self._report_after_fault.record_start(at)
         events = []
         for name, detector in self.detectors.items():
-            # The figures of checks move between two events. Triage needs the version that it may have missed.
+            # An incident about checks keeps changing between its events. Triage needs the incident as it was in the
+            # event that may have been lost, which is what ``last_reported`` returns.
             list_incidents = self.checks.groups.last_reported if detector is self.checks else detector.incidents
             for incident in self.faults.run(name, list_incidents):
-                # Triage has forgotten the notes of an incident that closed long ago, and the database must keep them.
+                # Triage has forgotten the operators' notes on an incident that closed long ago. A new event would
+                # overwrite the stored incident with a version that lacks them.
                 if incident.closed_at is not None and at - incident.closed_at >= KEEP_CLOSED_SECONDS:
                     continue
                 event = IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES)
-                # If triage keeps failing for this incident, it goes on without its mutes. That is better than no page.
+                # If triage fails again and returns nothing, pass the event on without mutes, so that no page is lost.
                 events += self.triage.process_events([event]) or [event]
         return events
 

@@ -2,6 +2,10 @@
 
 :mod:`cfa.engine.evaluator` adds the steps that change this state, and :mod:`cfa.engine.snapshots` saves and restores
 it. Snapshots use several of the attribute names as stored keys.
+
+A scope is what a statistic or an incident is about, such as a zone, a service or a DynamoDB table. ``statistics.cube``
+is the index of all scopes, and a ``node`` is a scope's number in it. The detectors for DynamoDB tables and for request
+counters are imported and created only when they are first needed.
 """
 
 from collections.abc import Mapping, Sequence
@@ -49,7 +53,11 @@ class Detector(Protocol):
 
     @property
     def stored_type(self) -> Any:
-        """The type of its :meth:`state`, by which times and the names of services are found in it."""
+        """The type that :meth:`state` returns.
+
+        It shows which stored values are times, to shift when the clock is set back, and which are names of services,
+        to replace when a service is renamed.
+        """
 
     def incidents(self) -> list[Incident]:
         """Return the open and the recently closed incidents."""
@@ -69,10 +77,10 @@ class EvaluatorState:
 
     Statistics:
     * ``statistics``: the counts and evidence from canary probes.
-    * ``observers``: the canary hosts, and which of them are trusted.
+    * ``observers``: the canary hosts, and which of them are trusted. A host that proves faulty itself is untrusted.
     * ``servers``: the health and request counts that servers report about themselves.
     * ``request_outcomes``: the outcome that the server recorded for each recently failed probe.
-    * ``versions``: request counts by deployed version, for the deployment gate.
+    * ``versions``: request counts by deployed version, from which a deployment is judged.
     * ``probed_tables``: the tables and services that canaries probe, whose request counters are therefore ignored.
 
     :attr:`detectors` open incidents, and ``triage`` applies silences, maintenance windows and acknowledgements to them.
@@ -119,7 +127,10 @@ class EvaluatorState:
         self.canary_at: float | None = None
         self.is_blind = False
         self.started_at = NEVER
-        """The start of this process run, which no snapshot saves. A gap from before it is a pause, not a clock's jump."""
+        """When this process started. The engine sets it, and no snapshot saves it.
+
+        The evaluator uses it to tell the time for which the process was stopped from a forward jump of the clock.
+        """
 
     @property
     def detectors(self) -> dict[str, Detector]:
@@ -168,19 +179,22 @@ class EvaluatorState:
 
     @property
     def counted_tables(self) -> Sequence[str]:
-        """The table or route of each subject of ``counters``."""
+        """The names of the tables and routes whose requests the ``counters`` detector follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
     def _retract_host(self, host: str) -> None:
         """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
         statistics = self.statistics
         since = self.at - SCAN_WINDOW_SECONDS
+        # ``rows`` is a structured array of recent attempts. Its column "received" is their time of arrival, and "place"
+        # is the index of the path that they took (canary host, endpoint, server and so on).
         rows = statistics.without_checks(statistics.attempts.rows())
         recent = rows.compress(rows["received"] >= since)
         node = statistics.cube.node_index(("observer", (host,)))
         if node != NO_NODE and len(recent):
             is_from_host = statistics.cube.node_mask(node, recent["place"])
-            # Results from before the host was last readmitted were either retracted then or never counted.
+            # ``returned_at`` is when the host last became trusted again. Its results from before then were either
+            # retracted already or never counted, and must not be subtracted now.
             was_counted = recent["received"] > self.observers.returned_at.get(host, NEVER)
             statistics.retract(recent.compress(is_from_host & was_counted))
         statistics.rebuild_evidence(self.observers.trusted_rows(statistics.cube, recent))
@@ -203,40 +217,49 @@ class EvaluatorState:
         return {incident.scope["zone"] for incident in paged if incident.state == "open" and "zone" in incident.scope}
 
     def _burn_severity_of(self, service: str) -> Severity | None:
-        """Return the severity of the optional burn-rate rules that a service meets, or None."""
+        """Return the highest severity among the optional burn-rate rules that a service meets, or None.
+
+        A burn-rate rule is met when the service uses up its error budget too fast.
+        """
         statistics = self.statistics
         node = statistics.cube.node_index(("service", (service,)))
         if not self.config.burn_rates or node == NO_NODE:
             return None
         levels = burn_rate_severities(statistics.windows, np.array(statistics.allowed_by_node), self.config.burn_rates)
+        # ``levels[node]`` holds this service's severities, as positions in ``SEVERITY_ORDER``.
         severity = SEVERITY_ORDER[int(levels[node].max())]
         return None if severity == "watch" else severity
 
     # --- The answers to triage's questions (:class:`~cfa.incidents.evidence.Evidence`) ---
 
     def is_failing(self, incident: Incident, service: str, since: float = NEVER) -> bool:
-        """Return whether an alert fails now, by a result that is not older than ``since``."""
+        """Return whether the alert for ``service`` in an incident is failing now, by results from ``since`` on."""
         if incident.source is Source.JOB:
             return self.jobs.is_failing(incident, since)
         if incident.source is Source.CHECKS:
             return self.checks.is_failing(incident, service, since)
-        # Of the other detectors, only those for counters keep an incident open for long after its last failure.
+        # Any other incident counts as failing while it is open. The exception is an incident about counters, which
+        # stays open for long after its last failure, and is called quiet during that time.
         return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
+        """Return whether the results behind the alert for ``service`` are recent enough to say anything at ``at``."""
         if incident.source is Source.CHECKS:
             return self.checks.is_watched(incident, service, at)
         return True
 
     def _needed(self, service: str) -> NeededService:
+        """Return the recent failures and successes of a service that other services depend on."""
         return as_needed(self.checks.monitor(service))
 
     def _suspects(self, at: float) -> set[str]:
+        """Return the services whose DynamoDB tables are failing probes, but have not caused a page yet."""
         if self.tables is None:
             return set()
         return {owner_of_table(table, self.config.inventory) for table in self.tables.suspected_tables(at)}
 
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
+        """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""
         if incident.source is Source.JOB:
             return []
         return [name for detector in self.counter_detectors for name in detector.explaining_ids(incident, at)]

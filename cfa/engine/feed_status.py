@@ -9,13 +9,14 @@ logger = logging.getLogger("cfa.engine")
 
 
 class FeedStatus:
-    """The result of the latest read of the feed."""
+    """The result of the latest read of the feed, the collector's ordered stream of results."""
 
     def __init__(self) -> None:
         self.error: str | None = None
         self.failures = 0
         """The number of reads in a row that have failed."""
         self._since: float | None = None
+        """When the current run of successful reads, or of failed reads, began."""
 
     @property
     def is_known(self) -> bool:
@@ -40,6 +41,6 @@ class FeedStatus:
         self.error = None
 
     def state(self, url: str) -> FeedState:
-        """Return it as the API shows it."""
+        """Return the status of the collector at ``url``, as the API shows it."""
         error = self.error if self.is_known else "not contacted yet"
         return FeedState(url=url, ok=error is None, since=self._since, error=error)

@@ -1,4 +1,18 @@
-"""Upgrade the snapshots of versions 5 to 12 (pure)."""
+"""Upgrade the snapshots of versions 5 to 12 (pure).
+
+A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
+before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
+
+* ``scalars``: single values, such as the current time ``at`` and the time of the latest feed entry, ``feed_at``.
+* ``heard_at`` and ``zones``: the time of each canary host's latest report, and the host's location.
+* ``recused``: the canary hosts that are not trusted, because they proved faulty themselves.
+* ``cube``: the index of scopes. Each of its ``nodes`` is one scope, stored as its kind (``family``) and its values.
+  Each of its ``paths`` is a combination of canary host, endpoint, table and so on that a probe has used.
+* ``open``, ``closed`` and ``candidates``: the alerts of the ``scan``, the detector for probes of DynamoDB tables.
+* ``others``, ``durability``, ``refused``, ``expiring`` and ``stale``: the state of the detector now called ``rules``.
+* ``desk``: the incident triage, with one of its ``dossiers`` for each incident.
+* ``fleet``: the detector for the canaries' own locations. Within ``counters``, it is the set of request counters.
+"""
 
 from typing import Any
 
@@ -33,7 +47,7 @@ def upgrade(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
-    """Hand what another detector kept in that version to the one that keeps it now, once ``state`` is loaded."""
+    """Move incidents and locations to the detectors that now own them, once ``state`` is loaded into ``evaluator``."""
     if state["version"] <= 7:
         _adopt_legacy_incidents(evaluator, state)
     if state["version"] <= 10:
@@ -43,12 +57,13 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
 
 
 def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:
-    """Give each detector one key, and leave out those that never had work."""
+    """Gather each detector's state under one key. ``scan`` and ``counters`` are left out if they were never used."""
     state["rules"] = {name: state.pop(name) for name in ("others", "durability", "refused", "expiring", "stale")}
     scan = {name: state.pop(name) for name in ("open", "closed", "candidates")} | state["scalars"]
     if scan["failed_at"] is not None or scan["open"] or state["recused"]:
         state["scan"] = scan
     counters = state.pop("counters", None)
+    # The list of tables that canaries probe used to be stored within ``counters``, as ``asked``.
     state["probed"] = counters["asked"] if counters else []
     if counters and counters["fleet"]["tables"]:
         state["counters"] = counters
@@ -56,12 +71,18 @@ def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
-    """Give each kind of alert its own state, which versions up to 12 keep in one row for each service."""
+    """Return the state of the detector for checks in the current layout.
+
+    Versions up to 12 store one flat list for each service. It is split into four: the evidence that all alerts share,
+    and the state of the rule for each kind of alert (outage, location, and chronic for a lasting low failure rate).
+    """
     checks = state["checks"]
     monitors = {}
     for name, row in checks.get("monitors", {}).items():
+        # ``test`` is the statistical test for chronic failures. ``late`` is empty if the row predates that last field.
         results, test, history, alerts, suspects, failures, recent_results, isolated, *late = row
         for alert in alerts.values():
+            # A return is an outage that came back soon after it was resolved. The flag has become a record.
             if alert.get("is_return"):
                 alert["returns"] = {"since": alert["unbroken_since"] or alert["started_at"]}
         location_alerts = {alert["location"]: alert for alert in alerts.values() if alert["kind"] == "location"}
@@ -71,7 +92,8 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
         location_rule = [location_alerts]
         chronic_rule = [alerts.get("chronic"), test, isolated]
         monitors[name] = [votes, outage_rule, location_rule, chronic_rule]
-    # The hosts are sorted by their latest report, so that each location gets that of its latest host.
+    # ``attendance`` records when each canary host and location last reported. The hosts are sorted by that time, so
+    # that in "locations" the latest report among a location's hosts overwrites the earlier ones.
     hosts = dict(sorted(state["heard_at"].items(), key=lambda item: item[1]))
     attendance = {
         "reported_at": checks.get("reported_at") or max(hosts.values(), default=0.0),
@@ -79,12 +101,14 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
         "hosts": hosts,
         "locations": {state["zones"][host]: at for host, at in hosts.items()},
     }
+    # These versions did not record when services were being watched, so the watched time until now is an estimate.
     watched = {"estimated_until": attendance["reported_at"]}
     return {**checks, "monitors": monitors, "attendance": attendance, "watched": watched}
 
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
     """Move the incidents that version 5 stores with each detector into the shared ``others`` component."""
+    # Each old detector's key in the snapshot → the key of its open incident in ``others``.
     keys = {
         "masked": LEGACY_COUNTER_DETECTORS["masked"][0],
         "durability": archive.KEY,
@@ -110,7 +134,8 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     tables: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
         tables.setdefault(path.table, set()).add(service_of(path.table, path.operation))
-    # A check's table is its service. A table that DynamoDB probes use too stays a table.
+    # ``tables`` maps each name stored as a table to the services that it stood for, with None for a DynamoDB table.
+    # A check stores its service's name there. A name becomes a service only if no DynamoDB probe has used it too.
     services = {table for table, owners in tables.items() if owners == {table}}
     nodes = [
         ["service" if family == "table" and values[0] in services else family, values]

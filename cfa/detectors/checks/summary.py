@@ -1,4 +1,8 @@
-"""Write the one-line summary of an incident about checks, and say how its services fail (pure)."""
+"""Write the one-line summary of an incident about checks, and say how its services fail (pure).
+
+An incident holds one alert for each service that fails. A summary begins with a headline, such as ``shop and blog:
+HTTP 500 on 2 checks``. In a ``FailureExample``, ``endpoint`` is the name of the check that failed.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
@@ -10,7 +14,7 @@ from fivenines_core.wire.incident import FailureExample, IncidentEvidence
 from fivenines_core.wire.marks import NEVER
 
 MAX_NAMES = 3
-"""A headline names this many services, and counts them if there are more."""
+"""A headline names up to this many services. If there are more, it gives only their number."""
 MAX_LISTED_SERVICES = 20
 
 
@@ -23,7 +27,7 @@ def total_counts(counts: Iterable[dict[str, int]]) -> dict[str, int]:
 
 
 def examples_of(alerts: Sequence[Alert]) -> list[FailureExample]:
-    """Return each service's latest failure first, and then the others."""
+    """Return the alerts' example failures: the latest of each service, then the second latest of each, and so on."""
     return [
         alert.counts.examples[rank]
         for rank in range(MAX_EXAMPLES)
@@ -44,7 +48,11 @@ def typical_failure(alerts: Sequence[Alert]) -> FailureExample | None:
 
 
 def how_it_fails(alerts: Sequence[Alert]) -> str:
-    """Return a text such as ``HTTP 500 on POST /orders``. It counts the checks only if they fail alike."""
+    """Return a text such as ``HTTP 500 on POST /orders``.
+
+    If several checks fail in the same way, the text is ``HTTP 500 on 3 checks``. If they fail in different ways, it
+    describes the typical failure and adds ``among other failures``.
+    """
     typical = typical_failure(alerts)
     if typical is None:
         return ""
@@ -65,7 +73,11 @@ def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
 
 
 def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
-    """Return who fails, where and how. The ``cause``, if there is one, is the first of the alerts."""
+    """Return which services fail, where and how.
+
+    ``cause`` is the alert of a service that the other failing services need, such as their database. If there is a
+    cause, it is also the first of ``alerts``. ``scope`` says where the incident is, such as ``{"zone": "eu-1a"}``.
+    """
     if location := alerts[0].location:
         return f"{location} cannot reach {_names(alerts)}: {how_it_fails(alerts)}"
     if cause is not None:
@@ -82,7 +94,8 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
     addresses = set()
     for alert in alerts:
         for endpoint in alert.counts.endpoints:
-            # The port is left out, unless it is what tells the failing address from the service's others.
+            # Here an endpoint is an ``IP:port``. The port is shown only if the scope names this very address (under
+            # the key "router"), because the service may still work on another port of the same host.
             host = endpoint.rpartition(":")[0].strip("[]")
             addresses.add(endpoint if endpoint == scope.get("router") else host)
     place = ""
@@ -96,7 +109,8 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
 def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence) -> str:
     """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
 
-    ``subjects`` are the alerts that the incident is about now, and ``recovered`` those that have ended before them.
+    While the incident is open, ``subjects`` are its open alerts and ``recovered`` are its alerts that have ended. Once
+    all alerts have ended, they are the ``subjects``, and the duration takes the place of the failure ratio.
     """
     everything = [*subjects, *recovered]
     started_at = min(alert.started_at for alert in everything)
@@ -115,6 +129,7 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
         clauses.append(f"services {listed}{ellipsis}")
     if recovered:
         clauses.append(f"no longer failing: {_names(recovered)}")
+    # An alert's note is a remark for the message. A remark that several alerts share is added only once.
     clauses += dict.fromkeys(alert.note for alert in subjects if alert.note)
     return "; ".join(clauses)
 

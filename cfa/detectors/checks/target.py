@@ -1,7 +1,8 @@
 """Decide from the locations' latest results whether one check at one address, a *target*, is down (pure).
 
-Each location has one vote, its latest result (:mod:`cfa.detectors.checks.vote`). A target goes down when a quorum of
-the votes have failed twice in a row. It comes up again only through good results: silence changes nothing.
+A location is a place from which canaries probe. Each has one vote, its latest result
+(:mod:`cfa.detectors.checks.vote`). A target goes down when a quorum of the locations, by default a majority, have
+failed twice in a row. It comes up again only through good results: silence changes nothing.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -23,19 +24,22 @@ class Target(msgspec.Struct, array_like=True):
     down_from: Timestamp = NEVER
     """The start of the first probe that proves its latest outage."""
     down_until: Timestamp = NEVER
-    """The start of the last probe that proves it."""
+    """The start of the last probe that proves that outage."""
     up_since: Timestamp | None = None
-    """None unless it is up."""
+    """The time since which the target has been up; None unless it is up."""
     voters: int = 0
-    """The number of locations whose vote holds."""
+    """The number of locations that took part in the latest count: those that report and have a recent result."""
     check_successes: int = 0
-    """The check's count of successes, at any address, when this target had its latest result."""
+    """The check's count of successes, at any address, when this target had its latest result.
+
+    :mod:`cfa.detectors.checks.results` sets it, and uses it to notice an address that is no longer probed.
+    """
     is_confirmed_up: bool = False
     """True if enough locations have a second good result, so that an alert may resolve."""
     is_outvoted: bool = False
-    """True if enough locations have reached it during the failures. These then lie on the way, not in the service."""
+    """True if so many locations reach the target that any failures must be due to the network, not to the service."""
     outvoted_until: Timestamp = NEVER
-    """When that was last known to be so."""
+    """The latest time at which ``is_outvoted`` was known to be true. Downtime is counted from then at the earliest."""
 
     @property
     def adds_downtime(self) -> bool:
@@ -57,7 +61,10 @@ class Target(msgspec.Struct, array_like=True):
         return self.is_confirmed_up and self.up_since is not None and now - self.up_since >= seconds
 
     def is_up_with(self, location: str, second: float) -> bool:
-        """Return whether the target is up, and a location's success in this second only repeats its vote."""
+        """Return whether the target is up, and the location's run of successes began before ``second``.
+
+        A success from that location in that second then only repeats what its vote already says.
+        """
         vote = self.votes.get(location)
         if self.up_since is None or vote is None:
             return False
@@ -70,7 +77,11 @@ class Target(msgspec.Struct, array_like=True):
         return self.votes[location]
 
     def retract(self, cut_off: CutOff) -> bool:
-        """Take back the runs of failures that began in a cut-off, and return whether there were any."""
+        """Take back the runs of failures that began in a cut-off, and return whether there were any.
+
+        A cut-off is a time in which the central fivenines machine had lost its own network, so that the failures seen
+        by the canary hosts on that machine say nothing about the target.
+        """
         has_retracted = False
         for location_vote in self.votes.values():
             own_votes_of_hosts = (location_vote.hosts or {}).values()
@@ -87,8 +98,12 @@ class Target(msgspec.Struct, array_like=True):
     # --- Counting the votes ---
 
     def evaluate(self, at: float, timing: Timing, quorum: int | None, attendance: Attendance) -> None:
-        """Count the votes of the living locations as of ``at``. If they prove nothing, ``is_down`` stays as it is."""
-        # After a gap in the feed, every vote is old. They hold until the spools have had time to arrive.
+        """Count the votes as of ``at``. If they prove neither up nor down, ``is_down`` stays as it is.
+
+        Only the living locations vote: those that, according to ``attendance``, have reported recently.
+        """
+        # After a time in which no results arrived at all, every vote is old. The old votes still count until the
+        # canaries have had time to reconnect and to send the results that they queued meanwhile.
         is_reconnecting = attendance.is_reconnecting(at)
         votes = {
             location: vote
@@ -115,38 +130,49 @@ class Target(msgspec.Struct, array_like=True):
             self.is_confirmed_up = len(confirmed) >= needed_up and self._can_end_outage(confirmed)
 
     def _count_down(self, down: Collection[Vote], needed: int, quorum: int | None) -> None:
-        """Go down, if ``needed`` locations were failing together for some time. One failure each proves none."""
+        """Mark the target as down if ``needed`` locations were failing at the same time.
+
+        A single failure from each location is not enough, because it covers no length of time.
+        """
         start = nth_earliest((vote.failing_since for vote in down), needed)
         end = nth_latest((vote.failed_at for vote in down), needed)
         if end <= start:
             return
-        # Each location times its retries from its own first failure. The outage is at least as long as theirs are.
+        # Each location times its retries from its own first failure, so the overlap understates the outage. If one
+        # location fails at seconds 0 and 3, and another at 1 and 4, the overlap is 2 s, but both saw an outage of 3 s.
         own_seconds = nth_latest((vote.failed_at - vote.failing_since for vote in down), needed)
         down_until = max(end, start + own_seconds)
-        # When one location recovers, the old failure of a dying one may complete the quorum. That takes nothing back.
+        # When one location recovers, its place in the quorum may go to the older failure of a location that has just
+        # stopped reporting. That must not shorten the outage that was already proven.
         if self.is_down:
             down_until = max(down_until, self.down_until)
         self.is_down = True
         self.down_from = start
         self.down_until = down_until
 
-        # The failing locations may be a quorum only because others, which had reached it since, have fallen silent.
+        # Other locations may have reached the target during this outage, and then stopped reporting. If the failing
+        # locations would be no quorum with those votes included, the outage adds no downtime.
         reaching = [vote for vote in self.votes.values() if vote.is_up and vote.good_at > self.down_from]
         if len(down) < locations_needed(len(down) + len(reaching), quorum):
             self.is_outvoted = True
             self.outvoted_until = self.down_until
 
     def _count_up(self, up: Mapping[str, Vote], needed: int) -> None:
-        """Be up from the time at which enough locations were, and one of those that saw the outage."""
+        """Mark the target as up, and set ``up_since``.
+
+        That is the time by which ``needed`` locations were up, but no earlier than the first recovery of a location
+        that saw the outage.
+        """
         enough_up_since = nth_earliest((vote.up_since for vote in up.values()), needed)
         recoveries = [vote.up_since for vote in up.values() if self._saw_outage(vote)]
         self.is_down = False
         self.up_since = max(enough_up_since, min(recoveries, default=NEVER))
 
     def _can_end_outage(self, up: Collection[Vote]) -> bool:
-        """Return whether one of these locations saw the outage, or else all that saw it were removed.
+        """Return whether one of the ``up`` votes saw the outage, or no location that saw it has a vote any more.
 
-        If the locations that saw it have died, the good results of one that never did are no all-clear.
+        Suppose that Paris and Tokyo saw the outage and then stopped reporting. Good results from Ohio, which never
+        failed, do not show that the outage is over.
         """
         if not any(self._saw_outage(vote) for vote in self.votes.values()):
             return True
@@ -169,5 +195,5 @@ def nth_earliest(times: Iterable[float], n: int) -> float:
 
 
 def nth_latest(times: Iterable[float], n: int) -> float:
-    """Return the latest time that ``n`` of these times reach."""
+    """Return the ``n``-th latest of these times; with ``n`` = 1, the latest."""
     return sorted(times)[-n]

@@ -1,6 +1,9 @@
 """Keep one location's latest results for one check at one address, which are its *vote* (pure).
 
-A vote holds until the next result. It lapses while the location is silent, and when the next result is overdue.
+A check at one address is called a target, and a location is a place from which one or more canary hosts probe it. The
+votes of all locations decide whether the target is down (:mod:`cfa.detectors.checks.target`). A vote holds until the
+next result. It lapses while the location is silent, and when the next result is overdue.
+
 Results are ordered by the time at which their probes started. Failures carry exact times, but successes only their
 whole second, so a second with both counts as neither up nor down. If the hosts of one location disagree, the one that
 succeeds has the vote: it shows that the location can reach the target.
@@ -24,7 +27,8 @@ GRACE_SECONDS = 3.0
 class Timing:
     """The time between two probes of a target from one location, and the timeout of each.
 
-    With ``has_limited_retries``, a good result may be the last one until the next planned probe.
+    A canary probes once in every interval, and adds retries to confirm a failure or a recovery. With
+    ``has_limited_retries``, as for a check that writes data, a good result may not be followed by such a retry.
     """
 
     interval_seconds: float
@@ -48,17 +52,23 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     host: str
     """The host that gave the latest result."""
     good_at: Timestamp = NEVER
+    """The whole second in which the latest successful probe started."""
     failed_at: Timestamp = NEVER
+    """The start of the latest failed probe."""
     failing_since: Timestamp = NEVER
     """The start of the latest run of failures."""
     up_since: Timestamp = NEVER
     """The start of the latest run of successes."""
     resumed_at: Timestamp = NEVER
-    """There have been results without a gap since this time."""
+    """The end of the latest gap in the results.
+
+    :mod:`cfa.detectors.checks.results` records the gap here and in ``paused_at``. :mod:`cfa.detectors.checks.late`
+    reads both, to tell whether this location was watching at the time of a result that arrives late.
+    """
     hosts: "dict[str, Vote] | None" = None
     """Each host's own results, if the location has several."""
     paused_at: Timestamp = NEVER
-    """The last success before that gap."""
+    """The last success before the gap that ended at ``resumed_at``."""
 
     @property
     def last_at(self) -> float:
@@ -82,9 +92,10 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         return at - self.last_at <= max_age
 
     def is_confirmed_up(self, timing: Timing, at: float, location: str, attendance: Attendance) -> bool:
-        """Return whether a second good result, from a probe that started ten seconds later, has followed the first.
+        """Return whether the location has succeeded for ``RECOVERY_SECONDS`` since its last failure, or never failed.
 
-        The canary reports it only after the probes between the two have ended.
+        That takes two good results, from probes that started at least so far apart. The canary reports the second only
+        after the probes between the two have ended, so no failure between them can still arrive.
         """
         if not self.is_up or not self.holds(timing, at):
             return False
@@ -92,8 +103,9 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
             return True
         if not timing.has_limited_retries:
             return False
-        # There may be no second probe. One good result is enough, once the location has reported for as long as a
-        # retry, and its repeat after a restart, would have taken to time out.
+        # With limited retries there may be no second probe. One good result is then enough, once the location has gone
+        # on reporting for so long that a failed retry would have arrived. The wait allows for two timeouts, because a
+        # canary that restarts during a retry repeats it.
         wait = max(RECONNECT_SECONDS, RECOVERY_SECONDS + 2 * timing.timeout_seconds + GRACE_SECONDS)
         return attendance.unbroken_seconds(location, self.up_since) >= wait
 
@@ -116,12 +128,16 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         if not self.is_down or follows_gap:
             self.failing_since = at
         self.failed_at = at
-        # A timeout is reported after the successes that followed it. Their run did not begin before it.
+        # A probe that starts at second 0 and times out at 30 is reported after a success from second 10. The run of
+        # successes cannot have begun before this failure, so it starts again at the latest success.
         if at > self.up_since:
             self.up_since = self.good_at
 
     def retract(self, until: float) -> None:
-        """Forget the failures before ``until``. A later one is real, and begins a new run."""
+        """Forget the failures before ``until``, which were due to the canary's own loss of network.
+
+        If the latest failure is at ``until`` or later, it is real, and begins a new run of failures.
+        """
         if self.failed_at < until:
             self.failed_at = NEVER
         self.failing_since = self.failed_at
@@ -139,7 +155,10 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         return bool(self.hosts) or self.host != host
 
     def host_vote(self, host: str, at: float, timing: Timing) -> "Vote":
-        """Return a host's own results, to record one of this time in them. Hosts that have gone are forgotten."""
+        """Return the separate vote of ``host``, in which the caller records that host's result from time ``at``.
+
+        The votes of hosts without a recent result are dropped.
+        """
         # While the location had only one host, the vote itself was that host's.
         hosts = self.hosts or {self.host: msgspec.structs.replace(self)}
         own = hosts.setdefault(host, Vote(host))
@@ -150,7 +169,10 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         return own
 
     def outvotes(self, failing: "Vote", timing: Timing, is_living: Callable[[str], bool]) -> bool:
-        """Return whether another living host has succeeded since this one began to fail, and is not overdue."""
+        """Return whether another host of this location has a recent success since the host ``failing`` began to fail.
+
+        ``failing`` is one of :attr:`host_votes`. ``is_living`` says whether a host still reports; no other host counts.
+        """
         since = max(failing.failing_since, failing.failed_at - timing.overdue_seconds)
         others = (other for other in self.host_votes if other is not failing and is_living(other.host))
         return any(other.is_up and other.good_at > since for other in others)

@@ -1,4 +1,12 @@
-"""Hold the evidence that all of a service's alerts share: its locations' votes, and its past outages (pure)."""
+"""Hold the evidence that all of a service's alerts share: its locations' votes, and its past outages (pure).
+
+A *target* is one check at one address. A *location* is a place from which canaries probe, and its *vote* is its latest
+result for a target. The votes are counted to decide whether the target is down.
+
+An alert is of one of three kinds: ``outage`` (the service is down or fails often), ``chronic`` (a low failure rate that
+lasts) or ``location`` (one location cannot reach the service). Each service has a monitor
+(:mod:`cfa.detectors.checks.monitor`), whose rules open and end these alerts with the help of :class:`ServiceVotes`.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
@@ -22,24 +30,28 @@ from fivenines_core.wire.series import CutOff
 
 KEPT_RECENT_FAILURES = 32
 MAX_SAMPLE_SECONDS = 300.0
-"""One failure of a rare check must not count for hours beside checks that run often."""
+"""The most downtime that one failed probe stands for, unless all of the service's checks run less often than this.
+
+Otherwise one failure of a daily check would count as a day of downtime, although the frequent checks succeeded.
+"""
 
 
 @dataclass(slots=True)
 class Environment:
-    """The settings and the attendance that all monitors share."""
+    """What the monitors of all services share: settings, and the record of which canaries are reporting."""
 
     false_pages_per_year: float
-    """One service's allowance for the chronic test."""
+    """How often in a year the statistical test for chronic failures may raise a false alarm about one service."""
     removed: Mapping[str, float] = field(default_factory=dict)
-    """The time of removal of each ``endpoint=CHECK`` that has left the configuration."""
+    """When each check was removed from the configuration. The key is ``endpoint=`` followed by the check's name."""
     burn_severity: Callable[[str], Severity | None] = lambda _: None
-    """Return the severity of the optional burn-rate rules that a service meets."""
+    """Return the severity of the optional burn-rate rules that a service meets. The rule for chronic alerts asks."""
     owners: Mapping[str, str] = field(default_factory=dict)
     """The service of each configured check."""
     locations: Collection[str] = ()
     """The configured locations, if they are known."""
     attendance: Attendance = field(default_factory=Attendance)
+    """When each canary host and location last reported. Those that have reported recently are called living."""
 
     def removed_at(self, check: str) -> float | None:
         """Return when a check was removed from the configuration, or None if it was not."""
@@ -63,7 +75,8 @@ class VotesState(msgspec.Struct, array_like=True):
 class ServiceVotes:
     """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting.
 
-    ``late_downtime`` holds outages from late results that need no message, until the detector has recorded them.
+    ``late_downtime`` holds past outages that became known through late results and need no notification.
+    :mod:`cfa.detectors.checks.late` adds them, and the detector takes them out to record their downtime.
     """
 
     __slots__ = ("environment", "history", "late_downtime", "recent_failures", "results", "service", "suspects")
@@ -107,21 +120,26 @@ class ServiceVotes:
         target.evaluate(now, self.results.timing(key.check), self.service.quorum, self.environment.attendance)
         return target
 
-    # --- Is a result news? ---
+    # --- Telling current results from late ones ---
 
     def is_current(self, check: str, started_at: float, now: float) -> bool:
-        """Return whether a probe has just ended."""
+        """Return whether a probe that began at ``started_at`` can have ended within the last ``BACKFILL_SECONDS``."""
         return now - started_at <= self.results.timing(check).timeout_seconds + BACKFILL_SECONDS
 
     def was_spooled(self, check: str, started_at: float, now: float) -> bool:
-        """Return whether a result was held up, so that other locations' later results may have overtaken it."""
+        """Return whether a result was held up in a spool, a canary's queue of unsent results.
+
+        Later results from other locations may have overtaken such a result.
+        """
+        # ``watched_since`` is the end of the latest time in which no canary's reports arrived at all.
         is_delayed = now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
         return is_delayed or started_at < self.environment.attendance.watched_since
 
     def is_down_now(self, check: str, target: Target, now: float) -> bool:
-        """Return whether a down target's failures are the present. Nobody is paged for the past.
+        """Return whether a target that was counted as down is still down now. Nobody is paged for a past outage.
 
-        They are if one has just ended, or if no later result is due yet and none can be waiting in a spool.
+        The target is still down if a failed probe has just ended. It is also still down if the next result is not due
+        yet, and no failing location can have a newer result that it has yet to send.
         """
         if self.environment.is_removed(check, target.last_at):
             return False
@@ -129,7 +147,8 @@ class ServiceVotes:
         attendance = self.environment.attendance
         failing = {name: vote for name, vote in target.votes.items() if vote.is_down and attendance.is_living(name)}
         failed_at = max((vote.failed_at for vote in failing.values()), default=NEVER)
-        # One location's later failure does not count if the others have not agreed with it within an interval.
+        # ``down_until`` is the latest time at which a quorum of locations failed. A failure more than an interval after
+        # that lacks the other locations' agreement, so it does not show that the outage goes on.
         if failed_at - target.down_until > timing.interval_seconds:
             failed_at = target.down_until
         if self.is_current(check, failed_at, now):
@@ -140,7 +159,10 @@ class ServiceVotes:
     # --- Alerts ---
 
     def new_alert(self, kind: AlertKind, started_at: float, location: str = "") -> Alert:
-        """Return an alert that has counted the failures since ``started_at``, of one ``location`` or else of all."""
+        """Return a new alert whose counts include the recent failures since ``started_at``.
+
+        If a ``location`` is given, only the failures seen from there are counted.
+        """
         severity: Severity = "page" if kind == "outage" else "ticket"
         alert = Alert(service=self.service.name, kind=kind, started_at=started_at, location=location, severity=severity)
         # An outage starts when the last location of the quorum fails. The others' failures come a moment earlier.
@@ -152,7 +174,7 @@ class ServiceVotes:
         return alert
 
     def add_target(self, alert: Alert, key: TargetKey) -> None:
-        """Add a target to an alert's failing ones."""
+        """Add a target to an alert's list of failing targets."""
         if key in alert.targets:
             return
         target = self.results.get(key)
@@ -160,7 +182,11 @@ class ServiceVotes:
         self.set_targets(alert, [*alert.targets, key])
 
     def sample(self, alert: Alert, failures: Iterable[Failure]) -> None:
-        """Count planned probes' failures as the downtime of an alert in which only some fail."""
+        """Estimate the downtime of an alert in which only some probes fail, by adding these failures to it.
+
+        Each failure stands for the time until the next probe: 60 s for a check that runs once a minute, or 30 s if
+        that check has two addresses. Only planned probes count, those on the regular schedule; retries do not.
+        """
         shortest_interval = min((check.interval_seconds for check in self.service.checks.values()), default=0.0)
         max_seconds = max(shortest_interval, MAX_SAMPLE_SECONDS)
         for failure in failures:
@@ -177,12 +203,15 @@ class ServiceVotes:
         if not keys or keys == alert.targets:
             return
         alert.targets = keys
-        # Naming the scope takes time. A pending alert keeps its first one until it fires.
+        # Computing the scope is costly, so an alert that has not fired yet keeps its first scope until it fires.
         if alert.has_fired or not alert.scope:
             self.update_scope(alert)
 
     def update_scope(self, alert: Alert) -> None:
-        """Name an alert's scope."""
+        """Set an alert's scope: the narrowest address, check, zone or service that holds its failing targets.
+
+        The scope of a ``location`` alert is that location, under the key ``observer_zone``.
+        """
         if alert.kind == "location":
             alert.scope = {"observer_zone": alert.location}
             return
@@ -200,10 +229,11 @@ class ServiceVotes:
     # --- Forgetting ---
 
     def clear_suspects(self, keep: Collection[TargetKey], now: float) -> None:
-        """Stop counting the votes on targets that are healthy again, or have no recent results."""
+        """Remove the suspects that are healthy again or have no recent results, except for those in ``keep``."""
         cleared = [key for key, target in self.suspects.items() if key not in keep and not _is_suspect(target, now)]
         for key in cleared:
             del self.suspects[key]
+        # A slow failure lengthens the timeout assumed for its check. Undo that once the check has no suspect left.
         for check in {key.check for key in cleared}:
             if all(key.check != check for key in self.suspects):
                 self.results.record_duration(check, 0.0)
@@ -219,11 +249,16 @@ class ServiceVotes:
                 del target.votes[location]
 
     def removed_since(self, check: str, last_at: float, now: float) -> float | None:
-        """Return when the results of a check stopped, if it was removed or moved to another service."""
+        """Return when the results of a check stopped, if it was removed or moved to another service; otherwise None.
+
+        ``last_at`` is the start of its latest probe.
+        """
+        # Usually the probes stop with the removal, and only the results that were on their way still arrive.
         removed_at = self.environment.removed_at(check)
         if removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS <= now:
             return removed_at + IN_FLIGHT_SECONDS
-        # A canary with an older configuration may go on probing it. Then it ends when those results stop.
+        # A canary with an older configuration may go on probing the check. The check then counts as gone only once its
+        # latest result is too old to say anything.
         owner = self.environment.owners.get(check, self.service.name)
         has_left = removed_at is not None or owner != self.service.name
         unknown_from = last_at + self.results.timing(check).unknown_seconds
@@ -237,7 +272,11 @@ class ServiceVotes:
         self.suspects.pop(key, None)
 
     def forget_failures(self, cut_off: CutOff) -> set[str]:
-        """Forget the failures and outages of a centre that was cut off, and return its locations."""
+        """Forget the failures and outages of a cut-off, and return the locations of the canary hosts that it concerns.
+
+        A cut-off is a time in which the central fivenines machine had lost its own network, so that the failures seen
+        by the canary hosts on that machine say nothing about the service.
+        """
         self.history.forget(cut_off.since, cut_off.until)
         self.recent_failures = [
             each for each in self.recent_failures if not cut_off.covers(each.example.host, each.example.at)
@@ -249,6 +288,7 @@ class ServiceVotes:
 
 
 def _is_suspect(target: Target, now: float) -> bool:
+    """Return whether a target is down, or still has voters and a canary host that fails or has only just failed."""
     if target.is_down:
         return True
     if target.voters == 0:
