@@ -1,7 +1,11 @@
 """Queue operator actions (acknowledge, silence, resolve, ...) for the evaluator, and replay them on restart (shell).
 
-The engine's loop applies actions between feed entries. Each is committed with its events before the caller gets a
-response. After a restart, the actions since the snapshot are applied again at the same feed positions.
+The *feed* is the ordered stream of results from the collector, and a *cursor* is the number of one entry in it. The
+*evaluator* turns those entries into incidents. The engine's loop applies actions between two entries, and commits each
+action with its incident events before the caller gets a response.
+
+After a restart, the evaluator begins from a snapshot of its state. The actions since that snapshot are applied again at
+the same positions in the feed.
 """
 
 import asyncio
@@ -40,7 +44,10 @@ class ActionQueue:
         return bool(self._to_replay)
 
     def replay(self, before: int) -> None:
-        """Replay the stored actions that came before the feed entry with cursor ``before``. Their events are stored."""
+        """Replay the stored actions that came before the feed entry with cursor ``before``.
+
+        The resulting events are discarded, because the earlier run has already stored them.
+        """
         while self._to_replay and self._to_replay[0].after < before:
             self._evaluator.act(self._to_replay.popleft())
 

@@ -1,6 +1,10 @@
 """Rebuild the 30-day statistics from the ledgers when the engine may have missed entries of the feed (shell).
 
-That happens when its state was lost, or is older than the feed. Evaluation does not wait for the rebuild.
+The *feed* is the stream of results that the engine reads from the collectors. The engine misses entries when its own
+state was lost, or is older than the oldest entry that the feed still has. Each collector also keeps a *ledger*, a
+database of probe counts in five-minute intervals, from which the statistics can be filled in.
+
+Evaluation does not wait for the rebuild.
 """
 
 import asyncio
@@ -24,7 +28,10 @@ HOUR = 3_600
 POLL_SECONDS = 2.0
 RETRY_SECONDS = 30.0
 PATH_HOURS_PER_REQUEST = 5_000
-"""The size of one read from the ledger: the hours that it spans, times the paths that probes take."""
+"""The size limit of one read from a ledger: the hours that it covers, times the number of paths.
+
+A *path* is one combination of canary host, endpoint, operation and so on. With 1,000 paths, a read covers five hours.
+"""
 SETTLED_SECONDS = 60
 """An hour is taken from the ledger once it has been over for this long. Later ones come from the feed."""
 
@@ -62,7 +69,10 @@ class StatisticsRebuilder:
     async def _wait_for_feed(self) -> None:
         """Wait until the engine has read the feed's older entries, whose results would otherwise be counted twice.
 
-        It has once the feed's time is the present, or, if the collector's clock is behind, advances no faster.
+        ``feed_at`` is the time of the latest entry read, and the engine has caught up once that is close to the
+        present. If the collector's clock is behind, ``feed_at`` never gets that close. So the wait also ends when
+        ``feed_at`` advances at about the speed of real time, because it advances much faster while old entries are
+        being read.
         """
         evaluator = self._engine.evaluator
         before = NEVER
@@ -95,7 +105,8 @@ class StatisticsRebuilder:
         step = hours_per_request * HOUR
         for end in range(newest, newest - int(BUDGET_SECONDS), -step):
             totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
-            # Totals do not say which path a probe took. For a scope that is new to the engine, one interval does.
+            # The statistics are counted by path, but totals do not name the full path. If the engine has never seen the
+            # probes behind a total, it learns their paths from the detailed rows of one interval.
             for start in counts.unknown_starts(totals):
                 for ledger in self._ledgers:
                     rows = await ledger.canary_intervals(start, start + INTERVAL_SECONDS)

@@ -19,6 +19,7 @@ Cell = tuple[str, str, str, str]
 """A cell's zone, endpoint, operation and connection type."""
 
 STATE_LOST = "judgement_state_lost"
+"""The reason for closing an orphaned incident."""
 
 
 def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) -> set[Cell]:
@@ -30,7 +31,8 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
-    # A ping that the canary is not permitted to send has a ticket, and waiting for its response would never end.
+    # A ping that the canary is not permitted to send will never get a response. Its cell counts as responding, so that
+    # the engine does not wait forever. A ticket tells the operator about the missing permission.
     cells = {
         (entry.zone, each.endpoint, each.operation.value, each.connection.value)
         for each in entry.unobserved
@@ -52,9 +54,11 @@ def _has_response(reading: Reading) -> bool:
 
 
 def differences(stored: Sequence[Incident], known: Sequence[Incident], at: float) -> list[IncidentEvent]:
-    """Return the events that bring the ``stored`` open incidents into line with those that the evaluator knows.
+    """Return the events that make the open incidents in the database (``stored``) match the evaluator's (``known``).
 
-    Orphans are closed. Incidents about the alarm engine itself are skipped, because the evaluator never holds them.
+    An incident that is open on either side is stored again in the evaluator's version, by an update with the reason
+    ``FIGURES`` (current statistics only). Orphans are closed. Incidents about the alarm engine itself are not orphans,
+    because the evaluator never holds them.
     """
     known_ids = {incident.id for incident in known}
     stored_ids = {incident.id for incident in stored}

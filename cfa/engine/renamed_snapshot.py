@@ -1,8 +1,17 @@
 """Put the current names of services into a decoded snapshot (pure).
 
-A renamed service takes over everything that the detectors hold, so that its incident stays open and nobody is paged
-again. If the new name has been monitored already, it keeps its own alerts, and the former name's end as those of a
-removed service do. Counts of probes, watched time, silences and maintenance windows move in both cases.
+Suppose that ``shop`` is renamed to ``store``. Normally ``store`` *takes over* everything that the detectors hold about
+``shop``, so that an open incident stays open and nobody is paged again. If ``store`` has been monitored already, there
+is no takeover: ``store`` keeps its own alerts, and the alerts of ``shop`` end as if it had been removed. In both cases,
+the probe counts, the time for which ``shop`` was watched, its silences and its maintenance windows move to ``store``.
+
+These parts of the snapshot are changed here:
+
+* ``desk``: the state of triage, whose ``mutes`` are the silences and maintenance windows.
+* ``cube``: the index for probe counts. Its ``nodes`` are *scopes*, the things for which probes are counted, each stored
+  as a kind and its values, such as ``["zone_service", ["az1", "shop"]]``. Its ``paths`` are the combinations of host,
+  endpoint, table and so on that probes have had. For a check, ``table`` holds the service's name.
+* ``windows``: the counts of each scope over rolling periods of time.
 """
 
 from collections.abc import Mapping
@@ -18,7 +27,7 @@ from fivenines_core.model.subject import service_of
 
 State = dict[str, Any]
 _NAME_POSITIONS = {"service": 0, "table": 0, "partition": 0, "zone_service": 1}
-"""The kinds of scope that name a service or route, with the index of that name among their values."""
+"""The kinds of scope that name a service or its route (``shop/checkout``), with that name's index in their values."""
 
 
 def rename_services(state: State, stored_types: Mapping[str, Any], renames: Renames) -> State:
@@ -41,7 +50,8 @@ def _takeovers(state: State, renames: Renames) -> Renames:
     known: set[str | None] = {*state["checks"].get("monitors", ()), *state["jobs"].get("jobs", ())}
     if "counters" in state:
         known |= {service_of(table) for table in state["counters"]["fleet"]["tables"]}
-    # A new name may be among the scopes only because an earlier start has moved the counts to it.
+    # A scope under a new name does not prove that the name was monitored: an earlier start of the engine may have moved
+    # the former name's counts there. So new names are left out.
     with_probes = {values[0] for kind, values in state["cube"]["nodes"] if kind == "service"}
     known |= with_probes - set(renames.current.values())
     # Of several former names, only one can hand its alerts over.
@@ -58,7 +68,11 @@ def _merge_watched_time(state: State, renames: Renames) -> None:
 
 
 def _rename_paths(paths: list[list[Any]], renames: Renames) -> None:
-    """Rename each path unless the result exists, because other state refers to paths by their position."""
+    """Rename each path in place.
+
+    If the renamed path exists already, the old one stays as it is. It cannot be removed, because other state refers to
+    paths by their position in the list.
+    """
     known = {AttemptPath(*values) for values in paths}
     for index, values in enumerate(paths):
         path = AttemptPath(*values)
@@ -69,7 +83,11 @@ def _rename_paths(paths: list[list[Any]], renames: Renames) -> None:
 
 
 def _rename_scopes(nodes: list[list[Any]], renames: Renames) -> dict[int, int]:
-    """Rename each scope unless the result exists. Return the positions of those scopes, and of their successors."""
+    """Rename each scope in place, unless a scope with the new name, its *successor*, exists already.
+
+    Return a map from the position of each scope that was left unchanged for this reason to the position of its
+    successor.
+    """
     positions = {(kind, *values): index for index, (kind, values) in enumerate(nodes)}
     successors = {}
     for index, (kind, values) in enumerate(nodes):
@@ -90,7 +108,11 @@ def _rename_scopes(nodes: list[list[Any]], renames: Renames) -> dict[int, int]:
 
 
 def _move_counts(stored: Any, successors: dict[int, int]) -> Any:
-    """Move counts between scopes in every packed array of the rolling windows, whose second axis is the scope."""
+    """Return the stored rolling windows with the counts of each former scope moved to its successor.
+
+    The arrays lie at several depths in ``stored``. Each is packed as a dict with the key ``bytes``. Its first axis is
+    the period of time, its second the scope, and any further axes divide the counts by read or write and by outcome.
+    """
     if isinstance(stored, list):
         return [_move_counts(item, successors) for item in stored]
     if not isinstance(stored, dict):

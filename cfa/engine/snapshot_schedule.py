@@ -1,7 +1,9 @@
 """Decide when the engine's next snapshot is due (pure).
 
-The feed can be replayed, so at rest a snapshot only shortens the next start. After an incident event it comes soon,
-because a replay under another configuration or version might not give the same event.
+A snapshot is a saved copy of the engine's state. After a restart, the engine loads it and *replays* the feed: it
+evaluates again the results that have arrived since. While nothing happens, a snapshot therefore only shortens the next
+start. After an incident has changed, a snapshot is taken soon, because a replay under another configuration or version
+might not give the same change.
 """
 
 REST_SECONDS = 120.0
@@ -15,7 +17,11 @@ MAX_BYTES_PER_SECOND = 100_000
 
 
 class SnapshotSchedule:
-    """Times are monotonic, and ``work_seconds`` is the engine's total time spent on evaluation."""
+    """The time and the cost of the last snapshot, from which the time of the next one follows.
+
+    All times are on a monotonic clock. ``work_seconds`` is the engine's total time spent on evaluation. Its growth
+    since the last snapshot is an estimate of how long a replay would take.
+    """
 
     def __init__(self, min_seconds: float, at: float) -> None:
         self._min_seconds = min_seconds
@@ -24,7 +30,7 @@ class SnapshotSchedule:
         self._saved_at = at
         self._work_seconds_at_save = 0.0
         self.has_changes = True
-        """True if something happened that should not wait for ``REST_SECONDS``, such as the engine's start."""
+        """True if a snapshot should not wait for ``REST_SECONDS``. The engine sets it, as when an incident changes."""
 
     def is_due(self, at: float, work_seconds: float) -> bool:
         """Return whether to take a snapshot now."""

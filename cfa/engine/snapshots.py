@@ -1,14 +1,19 @@
 """Serialise the evaluator's state to a snapshot and restore it (pure).
 
-The engine saves a snapshot every minute or two, so that after a restart it only has to replay the newest results. The
-format is versioned msgpack with arrays as bytes; pickle is not used.
+The *evaluator* holds the statistics and detectors that turn results into incidents. The engine saves a snapshot every
+minute or two, so that after a restart it only has to replay the newest results. The format is versioned msgpack with
+arrays as bytes; pickle is not used.
 
-Each component declares the type of its state (``stored_type``). That is how its times are found when the clock is set
-back, and its names when a service is renamed.
+Each component declares the type of its state (``stored_type``), and that type marks which values are times and which
+are names of services. So all times can be shifted when the clock is set back, and all names changed after a rename.
 
-The stored keys never change, so some differ from the attribute names: ``desk`` is the incident triage, ``recused`` the
-untrusted canary hosts, and ``heard_at`` their last report times. ``cube`` is the index of scopes (zones, services,
-tables, ...), and each of its ``nodes`` is one scope.
+The stored keys never change, so some differ from the attribute names:
+
+* ``desk`` is the incident triage, which holds silences and acknowledgements.
+* ``recused`` are the canary hosts whose results are not trusted, and ``heard_at`` is each host's last report time.
+* ``cube`` is the index of scopes (zones, services, tables, ...), and each of its ``nodes`` is one scope.
+* ``joins`` are the outcomes that servers recorded for failed probes.
+* ``scan`` is the detector for probes of DynamoDB tables, and ``slow`` the detector for slow responses.
 """
 
 from typing import Any, TypedDict
@@ -29,6 +34,11 @@ OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12)
 
 
 class _Progress(TypedDict):
+    """The evaluator's current time, and the times of the latest feed entry and of the latest report from any canary.
+
+    ``is_blind`` is true while no canary has reported for too long.
+    """
+
     at: Timestamp
     feed_at: Timestamp
     canary_at: Timestamp | None
@@ -111,7 +121,12 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
 
 
 def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
-    """Load the state under today's names, without the locations that were removed or that ``from`` now leaves out."""
+    """Load the state, and adapt it to the current configuration.
+
+    Renamed services get their current names. A location's results for a check are forgotten if the location was
+    removed, or if the check's ``from`` setting no longer lists it.
+    """
+    # These two detectors are created only on demand, and must exist before their state can be loaded.
     if "scan" in state:
         evaluator.require_tables()
     if "counters" in state:
@@ -133,12 +148,13 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     watched = state["checks"]["watched"]
     for name, stored_type in stored_types(evaluator).items():
         state[name] = shift_timestamps(state[name], stored_type, seconds)
-    # The watched time stays where the ledger has it. Only what now lies in the future is cut off.
+    # The periods in which each service was watched are not shifted, because they must still match the counts in the
+    # collector's database, which keep their times. ``keep`` below cuts off what now lies in the future.
     state["checks"]["watched"] = watched
     _load_state(evaluator, state)
     evaluator.checks.recorder.watched.keep(NEVER, evaluator.feed_at)
 
-    # These keep their counts in slots of time, which they move themselves.
+    # These components keep their counts in arrays with one slot for each period, which the shift above cannot move.
     for detector in evaluator.counter_detectors:
         detector.set_back(seconds)
     evaluator.statistics.windows.set_back(seconds)
@@ -157,7 +173,8 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     statistics = evaluator.statistics
     statistics.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
     for name, component in _components(evaluator).items():
-        # The first latency limit may have been configured after the snapshot was taken.
+        # The detector for slow responses exists only once a latency limit is configured. If the first limit was added
+        # after the snapshot was taken, there is no state to load.
         is_new = name == "slow" and not state.get("slow")
         if not is_new:
             component.load(state[name])

@@ -1,4 +1,8 @@
-"""Poll the troubles of this process and of the collectors, and commit the incidents about them (shell)."""
+"""Poll the troubles of this process and of the collectors, and commit the incidents about them (shell).
+
+A *trouble* is a problem of fivenines itself, such as a rejected reload of the configuration. This process posts its own
+troubles on a :class:`TroubleBoard`, and each collector is asked for its troubles over the network.
+"""
 
 import asyncio
 import contextlib
@@ -43,7 +47,8 @@ class TroubleMonitor:
         await asyncio.gather(*map(self._fetch, self._remote))
         reports = self._reports()
         now = self._clock()
-        # Tickets that closed during a trouble count too, so that one that an operator resolved is not opened again.
+        # ``since`` makes the committer pass the recently closed tickets to ``evaluate`` as well as the open ones.
+        # Otherwise a ticket that an operator has resolved by hand would open again while its trouble lasts.
         since = min((trouble.since for trouble in current(reports, now)), default=None)
         await self._committer.decide(partial(evaluate, reports, now=now, watched_since=self._started_at), since=since)
 
@@ -63,8 +68,9 @@ class TroubleMonitor:
 
 
 def _precedence(report: Trouble) -> tuple[bool, float]:
-    """Rank the reports of several collectors about one thing. The highest counts."""
-    # One collector that can read a service's counters is enough. For any other trouble, one that has it is.
+    """Return the sort key for reports about the same kind of trouble and component. The last in order is kept."""
+    # A service's request counters need to be readable by only one collector, so a report that this trouble is over
+    # wins. Any other trouble lasts while any collector has it, so a report that it is not over wins.
     if report.kind is TroubleKind.COUNTERS_UNREADABLE:
         return report.is_over, report.since
     return not report.is_over, report.since

@@ -1,8 +1,10 @@
 """Define and validate operator actions on incidents, mutes and notices (pure).
 
-A *mute* is a silence or a maintenance window. After a crash, the alarm engine replays the collector's *feed* (its
-ordered stream of results), and must apply each action at the same point to produce the same events. Each action is
-therefore stored with its position in the feed (:class:`RecordedAction`), in the same transaction as its effects.
+A *mute* is a silence or a maintenance window, and a *notice* is an operator's post on the status page.
+
+After a crash, the alarm engine replays the collector's *feed* (its ordered stream of results), and must apply each
+action at the same point to produce the same events. Each action is therefore stored with its position in the feed
+(:class:`RecordedAction`), in the same transaction as its effects.
 """
 
 from collections.abc import Mapping
@@ -46,7 +48,9 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
 class OperatorAction:
     """An action by the operator ``by`` on ``subject``, the id of an incident, mute or notice.
 
-    Only the kind ``mute`` sets ``mute``. ``services`` limits an acknowledgement or a notice to these.
+    The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
+    ``text`` as a public update of an incident on the status page, and ``retract`` takes the latest update back. If
+    ``services`` is not empty, an acknowledgement or a notice applies only to those services.
     """
 
     kind: ActionKind
@@ -161,7 +165,7 @@ def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRe
 
 
 def _validate_services(services: tuple[str, ...], incident: Incident) -> ActionRejection | None:
-    """Return a rejection unless all these services are in the incident, and one of them fires."""
+    """Return a rejection unless all these services are in the incident, and at least one has a firing alert."""
     phases = {}
     for alert in alerts_of(incident):
         if service := incident.service_of(alert):

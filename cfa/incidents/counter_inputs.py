@@ -1,9 +1,11 @@
 """Define the inputs, other than request counts, that affect incidents about failing tables (pure).
 
-There are two: operator actions, and other incidents that have already paged and may explain the failures. Table counts
-are evaluated every ten seconds, and each evaluation is a "tick", identified by its UTC second on the collector's clock.
-Every input is stored with the tick at which it took effect, so that replaying the counts after a restart gives the same
-result.
+Servers and customers count the failed requests of each database table. Besides those counts, two inputs affect a
+table's incident: operator actions, and other incidents that have already paged and may explain the failures.
+
+The counts are evaluated every ten seconds. Each evaluation is a *tick*, identified by its UTC second on the collector's
+clock. Every input is stored with the tick at which it took effect, so that replaying the counts after a restart gives
+the same result.
 """
 
 from dataclasses import dataclass
@@ -41,14 +43,17 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     def explains(self, incident: Incident) -> bool:
         """Return whether this cause can account for a table incident.
 
-        The incident must not start earlier than the cause or affect other operations. It must concern the cause's table
-        or, if the cause names none, have a failure ratio that is not much larger.
+        The incident must not start clearly earlier than the cause, or affect other operations. If the cause names a
+        table or service, the incident must be about the same one. Otherwise the incident's failure ratio must not be
+        much larger than the cause's: a zone that fails 10 % of all requests explains a table that fails 15 %, but not
+        one that fails 90 %.
         """
         if incident.first_failure_at < self.began_at - MAX_LEAD_SECONDS:
             return False
         if not set(incident.operations) <= set(self.operations):
             return False
         if self.table is None:
+            # ``share_low`` is the lower confidence bound of the incident's failure ratio.
             return incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share
         table = incident.scope.get("table", "")
         return self.table in (table, service_of(table), incident.scope.get("service"))

@@ -1,6 +1,7 @@
 """Define the questions that triage asks the detectors (pure).
 
-Triage sees only incidents, and an incident does not say what the very latest results are.
+*Triage* is the step after the detectors that applies silences and decides whether a page is due. It sees only
+incidents, and an incident does not say what the very latest results are, so triage has to ask.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -12,20 +13,31 @@ from cfa.incidents.incident import Incident
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """The detectors' answers, as functions. An alert is given by its incident and its ``service``.
+    """The detectors' answers, as functions. :mod:`cfa.engine.evaluator_state` supplies them.
 
-    The defaults suit a detector without checks, whose alerts fail for as long as they are open.
+    An *alert* is one service's problem within an incident, and is identified by the incident and the service's name.
+    Each docstring below begins with the function's arguments. By default, an alert counts as failing for as long as it
+    is open, and nothing else explains it.
     """
 
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]]
-    """Add the enclosing scopes to a scope, such as a router's zone."""
+    """``(scope)``: return the scope with its enclosing scopes added. A router's scope gains the router's zone."""
     explaining_ids: Callable[[Incident, float], Iterable[str]] = lambda *_: ()
-    """Return the other incidents that have paged for the same failures by a time. They act as mutes."""
+    """``(incident, at)``: return the ids of other incidents that have paged for the same failures by the time ``at``.
+
+    They hold back this incident's page, as a silence would.
+    """
     is_failing: Callable[[Incident, str, float], bool] = lambda *_: True
-    """Return whether an alert fails now, by a result that is not older than a time. ``NEVER`` accepts any result."""
+    """``(incident, service, since)``: return whether the alert fails now, as shown by a result from ``since`` or later.
+
+    With ``NEVER`` as ``since``, a result of any age counts.
+    """
     is_watched: Callable[[Incident, str, float], bool] = lambda *_: True
-    """Return whether an alert's results are recent enough to say something at a time."""
+    """``(incident, service, at)``: return whether the alert's failed results are still recent at the time ``at``.
+
+    This becomes false if the locations that probe the service stop reporting.
+    """
     needed: Callable[[str], NeededService] = lambda _: NeededService()
-    """Return what the checks of a service say about it."""
+    """``(service)``: return the latest failures and successes in the checks of a service that another depends on."""
     suspects: Callable[[float], set[str]] = lambda _: set()
-    """Return the services whose tables fail probes at a time, in a scope that has not paged yet."""
+    """``(at)``: return the services whose database tables fail probes at the time ``at``, but have not paged yet."""

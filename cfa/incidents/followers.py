@@ -1,4 +1,11 @@
-"""Decide whether a maintenance window covers a *follower*: a service that needs one under maintenance (pure)."""
+"""Decide whether the maintenance window of one service also mutes the services that need it (pure).
+
+If the shop ``needs`` the database, the shop is a *follower* of the database. When the shop fails during the database's
+maintenance window, the window *covers* (mutes) the shop's alert, provided that the database's failure explains it.
+
+This module is only about maintenance windows. For a follower whose needed service has failed and paged, see
+:mod:`cfa.incidents.needs`.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
@@ -17,7 +24,7 @@ class NeededService(NamedTuple):
     """The latest results of a needed service."""
 
     failures: Sequence[Span] = ()
-    """Its latest failures. One that still lasts has an end in the future."""
+    """The start and end of each of its latest failures. A failure that still lasts has an end in the future."""
     healthy_at: float = NEVER
     """All of its checks have succeeded at this time or later."""
     lag_seconds: float = 0.0
@@ -25,24 +32,34 @@ class NeededService(NamedTuple):
 
 
 class Follower(NamedTuple):
-    """An alert of a service that needs another."""
+    """The alert of a service that needs another, with the start of its latest failure."""
 
     alert: AlertStatus
     failing_since: float
     outlasts: Callable[[float], bool]
-    """Return whether it has gone on failing for its ``page_after`` since the needed service recovered at this time."""
+    """Given the time at which the needed service recovered, return whether the follower has failed for too long since.
+
+    The limit is the follower's ``page_after``, the time for which a service must be down before it pages.
+    """
 
     def is_covered(self, window: Mute, needed: NeededService, at: float) -> bool:
-        """Return whether a service under an active window explains this failure, or its next result still may."""
+        """Return whether the needed service's active ``window`` mutes the follower at the time ``at``.
+
+        It does if a failure of the needed service explains the follower's failure, or if the needed service's next
+        result may still show such a failure.
+        """
         lag = min(needed.lag_seconds, MAX_LAG_SECONDS)
         is_muted_already = window.id in self.alert.muted_by
 
         if self.alert.has_paged and not is_muted_already:
-            # It has paged for an outage of its own. A failure that the work causes later does not take that page back.
+            # The follower has already paged, and maintenance that breaks the needed service later must not mute that
+            # page. So the needed service must still be failing, and must have begun no later than the follower. Up to
+            # ``lag`` later is accepted too, but only for a failure that began by the start of the window.
             latest_start = max(self.failing_since, min(window.starts_at, self.failing_since + lag))
             return any(start <= latest_start and at < end for start, end in needed.failures)
 
-        # A failure of the needed service that began much later is not the cause.
+        # A failure of the needed service that began more than ``lag`` after the follower's is not the cause. Once the
+        # window mutes the follower, however, every failure of the needed service keeps it muted.
         ends = [end for start, end in needed.failures if is_muted_already or start - lag <= self.failing_since]
         needed_failed_until = max(ends, default=NEVER)
         if at < needed_failed_until:
@@ -58,7 +75,10 @@ class Follower(NamedTuple):
 
 
 def needs_under(window: Mute, service: str, inventory: Inventory, region: str) -> list[str]:
-    """Return the services that ``service`` needs, and that are wholly under this maintenance window."""
+    """Return the services that ``service`` needs, and that this maintenance window covers as a whole.
+
+    A window that is limited to one check or zone of a needed service does not count.
+    """
     if window.kind != "maintenance":
         return []
     return sorted(

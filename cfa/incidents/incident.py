@@ -1,7 +1,15 @@
 """Define the engine's incident and its change events (pure).
 
-An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its *scope* says where
-the problem is, such as ``{"zone": "az1"}``. Its public fields are in :mod:`fivenines_core.wire.incident`.
+An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its public fields are in
+:mod:`fivenines_core.wire.incident`. These terms are used below:
+
+* The *scope* says where the problem is, such as ``{"zone": "az1"}``.
+* Services whose checks fail together share an incident. Each has a *part* in it, an entry of ``affected``.
+* An *alert* is the paging status of one part, or of the whole incident if it has no parts. Alerts are added by
+  *triage*, the step after the detectors that applies silences and acknowledgements.
+* A closed incident can reopen. Each period from opening to closing is an *episode*.
+* A *return* is a failure that comes back soon after its recovery.
+* A *job* is a scheduled task that is watched through the pings that it sends.
 """
 
 from collections.abc import Mapping
@@ -21,7 +29,7 @@ from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.troubles import TroubleKind
 
 CENTRE_CUT_OFF = "centre_cut_off"
-"""The reason for closing a false alarm that the centre raised while it had lost its own network."""
+"""The reason for closing a false alarm, raised while the centre (fivenines' own machine) had lost its network."""
 
 FIGURES = "figures"
 """The reason of an update that only records current statistics."""
@@ -73,7 +81,7 @@ class Incident(IncidentRecord):
         return _part_of(self, service)
 
     def returns_of(self, part: AffectedService | None) -> Returns | None:
-        """Return the returns of a service's part, or else those of the job."""
+        """Return the record of a part's returns or, without a part, of the job's, or None if there were none."""
         if part:
             return part.returns
         if self.job:
@@ -126,7 +134,7 @@ class Incident(IncidentRecord):
 
     @property
     def is_retracted(self) -> bool:
-        """True if every episode was a false alarm, so that it has no outages."""
+        """True if every episode was a false alarm, so that the incident has no outages."""
         return all(episode.closed_reason == CENTRE_CUT_OFF for episode in self.episodes)
 
     @property
@@ -142,7 +150,7 @@ class Incident(IncidentRecord):
 
     @property
     def is_about_services(self) -> bool:
-        """True if only the user's own services fail, in which case the summary starts with the service headline."""
+        """True if only the user's own services fail, rather than a DynamoDB store or the monitoring."""
         return "service" in self.scope or are_only_checks(self.blast_radius.operations)
 
     @property
@@ -194,7 +202,8 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
     """Return an incident's alerts. If triage has added none, they are derived from the incident's own fields."""
     if incident.alerts:
         if incident.state == "closed":
-            # The engine closes an orphan without triage, so that its stored alerts still fire.
+            # An incident whose detector state was lost is closed without passing through triage. Its stored alerts then
+            # still say "firing", so the phase is corrected here.
             return tuple(replace(alert, phase="ended") for alert in incident.alerts)
         return incident.alerts
     if incident.affected:
@@ -204,6 +213,8 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
 
 def _alert_of_whole(incident: Incident) -> AlertStatus:
     alert = _derived_alert(incident, None)
+    # Each update in the timeline counts as a change that destinations are told of. Most kinds of trouble (problems of
+    # fivenines itself) are announced only once, so their updates are not counted.
     if incident.trouble and not incident.trouble.notifies_each_report:
         return alert
     for entry in incident.timeline:
@@ -216,7 +227,8 @@ def _alert_of_part(incident: Incident, part: AffectedService) -> AlertStatus:
     alert = _derived_alert(incident, part)
     if part.was_due:
         return alert
-    # The incident's page and acknowledgement are another service's. This one has not been down for its page_after.
+    # ``was_due`` is false until the service has been down long enough to page (its ``page_after``). Any page or
+    # acknowledgement that the incident has so far belongs to another service.
     return replace(alert, pages=0, paged_for=None, acknowledged_at=None, acknowledged_by=None)
 
 
@@ -226,6 +238,7 @@ def _derived_alert(incident: Incident, part: AffectedService | None) -> AlertSta
     return AlertStatus(
         service=part.service if part else WHOLE_INCIDENT,
         phase=_phase_of(incident, part),
+        # An outage is identified by the number of earlier episodes, and of the service's earlier failures.
         outage=(len(incident.earlier), len(part.earlier) if part else 0),
         pages=1 if has_paged else 0,
         reason=incident.reason,
@@ -249,7 +262,10 @@ def _phase_of(incident: Incident, part: AffectedService | None) -> Phase:
 
 
 def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Incident:
-    """Return the ``current`` version of an incident if only its figures have changed, and else the incident itself."""
+    """Return the incident with up-to-date statistics, by looking up its id in ``current``.
+
+    If the incident or one of its parts has another state in ``current``, the incident is returned unchanged.
+    """
     newer = current.get(incident.id, incident)
     if newer.state == incident.state and _states_of_parts(newer) == _states_of_parts(incident):
         return newer
@@ -269,6 +285,7 @@ def outages_in(episode: Episode | Incident, service: str | None = None) -> list[
     joined_in_later_episode = isinstance(episode, Episode) and service and episode.affected and part is None
     if joined_in_later_episode:
         return []
+    # A service that shared the episode with others has its own times. Otherwise the episode's times apply.
     if part is not None and part.since is not None and len(episode.affected) > 1:
         return [*part.earlier, (part.since, part.until or ended_at)]
     return [(episode.first_failure_at, ended_at)]
@@ -279,5 +296,8 @@ def _part_of(episode: Episode | Incident, service: str | None) -> AffectedServic
 
 
 def once_in_years(log_years: float) -> float:
-    """Return ``would_happen_once_in_years`` from its logarithm, which is capped at :data:`MAX_LOG_YEARS`."""
+    """Return the number of years in which such failures would happen once by chance, given its natural logarithm.
+
+    The logarithm is capped at :data:`MAX_LOG_YEARS`.
+    """
     return exp(min(MAX_LOG_YEARS, log_years))

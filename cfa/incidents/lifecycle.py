@@ -1,7 +1,11 @@
 """Run the incident state machine, the only place that assigns an incident's id, state, times and timeline (pure).
 
 Detectors report what they see as a :class:`Detection`, and a transition table turns that into events.
-:mod:`cfa.incidents.triage` then applies mutes and operator actions.
+:mod:`cfa.incidents.triage` then applies silences, maintenance windows and operator actions.
+
+An incident's *scope* says where the problem is, such as ``{"zone": "az1"}``. Its severity is ``page`` (wakes someone),
+``ticket`` (can wait) or ``watch`` (is only recorded). A closed incident can reopen, and each period from opening to
+closing is an *episode*.
 """
 
 import datetime as dt
@@ -110,7 +114,10 @@ def transition(state: AlarmState, signal: AlarmSignal, *, paged: bool) -> Transi
 
 
 class IncidentDetails(TypedDict):
-    """The descriptive fields of an :class:`Incident`, as supplied by its detector."""
+    """The descriptive fields of an :class:`Incident`, as supplied by its detector.
+
+    This module only copies them into the incident. They are described in :mod:`fivenines_core.wire.incident`.
+    """
 
     source: Source
     scope: dict[str, str]
@@ -266,7 +273,12 @@ def close_incident(incident: Incident, at: float, reason: str) -> IncidentEvent:
 
 
 def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
-    """Return an incident that says what really happened, and has cost nothing."""
+    """Return the incident rewritten as a false alarm.
+
+    During ``cut_off``, the centre (fivenines' own machine) had lost its network, so its probes failed although the
+    services may have been healthy. The summary now says so, every affected service is marked as recovered, and none of
+    the error budget (the allowed downtime) counts as spent.
+    """
     lasted = duration(cut_off.until - cut_off.since)
     return replace(
         incident,

@@ -1,6 +1,10 @@
 """Reconstruct maintenance windows and notices from the journal of operator actions (pure).
 
-Triage forgets a window a day after its end, but the status page must still know which old failures were planned.
+The *journal* is the stored, numbered list of all operator actions. A *notice* is an operator's post on the status page.
+A *mute* is a silence or a scheduled maintenance, which may repeat; each occurrence of a maintenance is a *window*.
+
+The alarm engine's live state forgets a window a day after its end, but the status page must still know which old
+failures happened during maintenance.
 """
 
 from collections.abc import Iterable, Iterator
@@ -17,8 +21,9 @@ from fivenines_core.wire.notice import Notice
 class Window:
     """One occurrence of a maintenance ``mute``, which was created by the action with this ``number``.
 
-    ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier if an operator ended it, and before ``start``
-    if it was cancelled. A repeating window is announced when the previous one ends.
+    ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier than ``planned_end`` if an operator ended
+    the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming:
+    for a repetition, that is the end of the previous window.
     """
 
     mute: Mute
@@ -67,7 +72,8 @@ class MaintenanceLog:
                 self._end_notice(action.subject, recorded.at)
 
     def _add_mute(self, mute: Mute, recorded: RecordedAction) -> None:
-        # A silence is noted too. If it reuses the id of a window, its end must not be taken for the window's.
+        # The number is recorded for a silence too. If a silence reuses the id of an old maintenance, a later "expire"
+        # of that id then finds the silence's number, and leaves the maintenance unchanged.
         self._numbers[recorded.action.subject] = recorded.number
         if mute.kind == "maintenance":
             self._created[recorded.number] = (recorded.at, mute)

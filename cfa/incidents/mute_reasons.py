@@ -1,6 +1,8 @@
 """Name the reasons for which an alert is muted, and for which it no longer is (pure).
 
-An alert's ``muted_by`` holds the ids of silences and maintenance windows, and of other incidents that explain it.
+An *alert* is one service's problem within an incident, and it is *muted* while its messages are held back. Its
+``muted_by`` lists the ids of what holds them back: silences and maintenance windows, which are both a :class:`Mute`,
+and other incidents that have already paged for the same failures.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,10 +15,11 @@ NOT_EXPLAINED = "not_explained"
 """Another incident, or the maintenance of a needed service, no longer accounts for the failure."""
 
 _ENDINGS = {"explained": NOT_EXPLAINED, "maintenance": "maintenance_ended", "silenced": "silence_ended"}
+"""For each reason for being muted, the reason to give when that muting ends."""
 
 
 def mute_reason(muted_by: Iterable[str], mutes: Mapping[str, Mute]) -> str:
-    """Return why an alert with these ids is muted."""
+    """Return why an alert with this ``muted_by`` is muted. An id that is not in ``mutes`` is an incident's."""
     kinds = {mutes[name].kind for name in muted_by if name in mutes}
     if "silence" in kinds:
         return "silenced"
@@ -26,7 +29,8 @@ def mute_reason(muted_by: Iterable[str], mutes: Mapping[str, Mute]) -> str:
 
 
 def unmute_reason(muted_by: tuple[str, ...], mutes: Mapping[str, Mute], at: float) -> str:
-    """Return why these ids no longer mute an alert."""
+    """Return why an alert is no longer muted, given the ``muted_by`` that it had until now."""
+    # A mute that is still active has stopped applying because the failure has outgrown its scope.
     if any(mutes[name].is_active(at) for name in muted_by if name in mutes):
         return BROADER
     return _ENDINGS[mute_reason(muted_by, mutes)]

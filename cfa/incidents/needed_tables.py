@@ -1,7 +1,15 @@
 """Decide whether an incident about database tables explains the failure of a service that needs them (pure).
 
-Such an incident is often about a part, such as one zone or endpoint, whose loss a client survives by retrying. So it
-explains only a failure that began with it, or a later one that is not much worse than its own.
+A service lists what it depends on under ``needs``. If an incident of a needed service explains its failure, that
+incident is the *cause*, and the service does not have to wake the same people again.
+
+An incident about tables is often limited to one zone or endpoint, whose loss a client survives by retrying. So it
+explains a service's failure only if both began together, or if the service began to fail later and its failure ratio is
+not much higher than the tables'. For example, tables that have failed 5 % of requests since 12:00 do not explain a shop
+that goes down completely at 12:30.
+
+An *alert* is one service's problem within an incident. A ``part`` holds that service's own times and counts, and is
+None if the incident is not about checks.
 """
 
 from cfa.incidents.alert_status import AlertStatus
@@ -15,13 +23,19 @@ from fivenines_core.wire.incident import AffectedService
 SAME_TIME_SECONDS = 10.0
 """Two failures begin together if they are this close, plus the time until the service's next probe or run."""
 MAX_INTERVAL_SECONDS = 120.0
-"""The most time that is allowed for that next probe or run."""
+"""The upper limit on the time that is added to ``SAME_TIME_SECONDS`` for the next probe or run."""
 MAX_WAIT_SECONDS = 30.0
-"""A page waits for that of the failing tables until at most this long after its own first failure."""
+"""How long after its first failure a service may hold back its page, to see whether its failing tables page first.
+
+This is applied in :mod:`cfa.incidents.needs`.
+"""
 
 
 def owner_of_table(table: str, inventory: Inventory) -> str:
-    """Return the name under which services need a table, or "" if they cannot need it."""
+    """Return the name by which a ``needs`` list refers to a table, or "" if there is no such name.
+
+    A name such as ``shop/checkout`` is not a database table but a route, and belongs to the service ``shop``.
+    """
     if service := service_of(table):
         return service
     # Tables without a service go by the name "store", unless the user has given that name to a service of their own.
@@ -29,7 +43,10 @@ def owner_of_table(table: str, inventory: Inventory) -> str:
 
 
 def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) -> set[str]:
-    """Return the services that fail in an alert. One about a zone or an endpoint has those of its tables."""
+    """Return the services that fail in an alert.
+
+    An alert that names no service, such as one about a zone, gives the services that own its failing tables.
+    """
     if service := incident.service_of(alert):
         return {service}
     is_about_canaries = "observer" in incident.scope or "observer_zone" in incident.scope
@@ -37,14 +54,16 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
         return set()
     owners = {owner_of_table(table, inventory) for table in incident.blast_radius.tables}
     if incident.source is Source.COUNTERS:
-        # The failures of one route do not stand for the service that it belongs to.
+        # Request counters also report routes. One failing route does not mean that its whole service fails, so only the
+        # database tables count here.
         return owners & {STORE}
     return owners
 
 
 def can_explain(cause: Incident, incident: Incident, part: AffectedService | None, inventory: Inventory) -> bool:
-    """Return whether the incident of a needed service, the ``cause``, fits the failure of an alert."""
+    """Return whether ``cause``, an incident of a needed service, explains the failure of ``part`` in ``incident``."""
     is_of_whole_service = "service" in cause.scope
+    # Failing checks, a failing job and a whole service's failing requests always explain it. The rest is about tables.
     if cause.source in (Source.CHECKS, Source.JOB):
         return True
     if cause.source is Source.COUNTERS and is_of_whole_service:
@@ -56,11 +75,14 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
     if seconds_later <= SAME_TIME_SECONDS + _probe_interval(part, inventory):
         return True
 
-    # The service survived the start of the cause. Only probes say how much of the store fails, to compare with.
+    # The service began to fail well after the cause, so the two failure ratios are compared. That needs the fraction of
+    # all the database's requests that fail, which is known from probes but not from request counters.
     if cause.source is Source.COUNTERS:
         return False
     own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
     share_of_store = 1.0 if is_of_whole_service else cause.blast_radius.share_of_operations
+    # ``evidence.share`` is the failure ratio within the cause's scope, and ``share_of_store`` is the fraction of the
+    # database's requests that lie in that scope.
     return own_ratio < MAX_RATIO_FACTOR * cause.evidence.share * share_of_store
 
 

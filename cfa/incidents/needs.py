@@ -1,8 +1,14 @@
-"""Decide when the page of a needed service stands for the failure of one that needs it (pure).
+"""Decide whether a failing service needs no page of its own, because a service that it needs has paged (pure).
+
+An *alert* is one service's problem within an incident. A service's ``page_after`` is the time for which it must be down
+before it pages.
 
 If the shop ``needs`` the database, and the database has paged, the database becomes a *cause* of the shop's alert.
-Delivery then sends an update in place of a second page, to the destinations that have the database's page. If the
-shop still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause, and pages.
+Delivery then sends an update in place of a second page, to the destinations that have the database's page. If the shop
+still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause, and pages.
+
+``alert.has_paged`` means that a page was counted for the alert. It is true for the shop too, even if delivery sends
+only the update.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -31,9 +37,13 @@ class ServiceAlert(NamedTuple):
 
 
 class Needs:
-    """The rules for ``needs``. They read the other services' alerts in ``incidents``, which triage keeps current.
+    """The rules for ``needs``.
 
-    An alert is passed with its incident and its service's ``part``, which is None if the alert is the whole incident.
+    They read the other services' alerts in ``incidents``, which :mod:`cfa.incidents.triage` keeps current, and ask
+    ``evidence`` for the latest probe results. In ``is_failing``, the time ``NEVER`` accepts a result of any age.
+
+    An alert is passed with its incident and its ``part``: the service's own entry among the services that fail in that
+    incident. ``part`` is None if the incident has no such entries, as for a scheduled job.
     """
 
     def __init__(self, incidents: Mapping[str, TriagedIncident], evidence: Evidence, inventory: Inventory) -> None:
@@ -44,11 +54,11 @@ class Needs:
         """Each service's alerts, as their incident and their position in it. It is built when it is needed."""
 
     def forget_index(self) -> None:
-        """Note that the incidents or their parts have changed."""
+        """Discard the index of alerts by service. Call this whenever an incident is added or changed."""
         self._index = None
 
     def is_explaining(self, incident: Incident, alert: AlertStatus, at: float) -> bool:
-        """Return whether an alert's page can stand for another's: it is not muted, and is seen to fail."""
+        """Return whether an alert can be a cause: it has paged, is not muted, and recent results show that it fails."""
         return (
             incident.category == "availability"
             and alert.is_firing_unmuted
@@ -60,13 +70,14 @@ class Needs:
     def with_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
     ) -> AlertStatus:
-        """Return an alert with the needed services added that have paged, and can explain it."""
+        """Return the alert with a cause added for each needed service that has paged and can explain the failure."""
         needed = self._inventory.dependencies_of(incident.service_of(alert))
         known = {cause.service for cause in alert.causes}
         began_at = (part.since if part else None) or NEVER
         found = set()
         for other in self._alerts_of(needed - known):
-            # An alert that had begun when its own incident paged is named in that page. It shares it as an equal.
+            # If the shop was already failing when the database paged in the same incident, that page names both
+            # services. The page is then the shop's own too, so the database is not added as a cause.
             shares_the_page = other.incident.id == incident.id and began_at <= other.alert.changed_at
             if shares_the_page or not self.is_explaining(other.incident, other.alert, at):
                 continue
@@ -77,9 +88,10 @@ class Needs:
         return replace(alert, causes=(*alert.causes, *(Cause(service) for service in sorted(found))))
 
     def awaits_cause(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> bool:
-        """Return whether a page waits, because tables that its service needs have begun to fail and may page soon.
+        """Return whether an alert's page should wait, because database tables that its service needs may page soon.
 
-        A check pages within seconds, and the test for tables may need longer. Without the wait, both would page.
+        A failing check pages within seconds, but the statistical test for failing tables may need longer. Without the
+        wait, the service would page first, and the tables would page again for the same outage.
         """
         needed = self._inventory.dependencies_of(alert.service)
         if not needed:
@@ -97,7 +109,10 @@ class Needs:
     def follow_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
     ) -> AlertStatus:
-        """Note which of an alert's causes have recovered. If it has outlasted one, drop that cause and page."""
+        """Return the alert with each of its causes marked as failing or recovered.
+
+        A cause that the alert has outlasted is dropped, and the alert then counts a new page.
+        """
         still_failing = self._failing_causes(incident, alert, part)
         causes = []
         for cause in alert.causes:
@@ -118,14 +133,16 @@ class Needs:
                 continue
             if not can_explain(other.incident, incident, part, self._inventory):
                 continue
-            # An alert that has returned stays open for ten healthy minutes. Its followers must not wait that long.
+            # A needed service that has failed again soon after a recovery (``returns``) keeps its alert firing until it
+            # has been healthy for ten minutes. The services that need it must not wait that long to page, so its latest
+            # results decide whether it still fails.
             if other.alert.returns and not self._evidence.is_failing(other.incident, other.alert.service, NEVER):
                 continue
             failing.add(other.service)
         return failing
 
     def _has_outlasted(self, incident: Incident, alert: AlertStatus, recovered_at: float, at: float) -> bool:
-        """Return whether a probe of the alert has failed that began ``page_after`` or more after a recovery."""
+        """Return whether the alert still fails, in a probe that began ``page_after`` or more after ``recovered_at``."""
         due_at = recovered_at + self._page_after(alert)
         return due_at <= at and self._evidence.is_failing(incident, alert.service, due_at)
 
@@ -139,7 +156,7 @@ class Needs:
     # --- Maintenance of a needed service ---
 
     def as_follower(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> Follower:
-        """Return an alert in the form in which it is compared with a maintenance window."""
+        """Return the alert as a :class:`Follower`, which decides whether a needed service's maintenance mutes it."""
         failing_since = incident.failing_since(part)
 
         def outlasts(recovered_at: float) -> bool:
@@ -149,7 +166,11 @@ class Needs:
         return Follower(alert, failing_since, outlasts)
 
     def results_of(self, service: str) -> NeededService:
-        """Return what a needed service's checks say, or else the pages of its job or its counters."""
+        """Return the recent failures of a needed service.
+
+        They come from the service's checks. A service without checks is watched as a scheduled job or through request
+        counters, and its incidents of severity ``page`` count as its failures.
+        """
         settings = self._inventory.services.get(service)
         if settings and settings.checks:
             return self._evidence.needed(service)

@@ -1,4 +1,11 @@
-"""Define a notification (one message about an incident to one destination) and its delivery states (pure)."""
+"""Define a notification (one message about an incident to one destination) and its delivery states (pure).
+
+A *destination* is a receiver of notifications, such as a mailbox or a pager. An *alert* is one service's problem within
+an incident, so one notification can be about several alerts. A *pager*, such as PagerDuty, keeps entries of its own,
+which fivenines opens, updates and resolves by a *key*: the incident's id followed by a suffix.
+
+This module only defines the records. :mod:`cfa.delivery` fills them in and reads them.
+"""
 
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
@@ -12,14 +19,15 @@ NotificationKind = Literal["trigger", "update", "resolve", "ticket"]
 """A ``trigger`` is a page. A ``ticket`` is any message about a ticket, including the one that closes it."""
 
 Stage = Literal["ticket", "named", "returned", "page", "acknowledged", "resolved"]
-"""What a destination knows of an alert.
+"""What a destination has been told about an alert.
 
-* ``ticket``: it got a ticket.
-* ``named``: an update said that the service fails with one that it needs. It has no page of its own.
-* ``returned``: an update said that the service fails again, under the flapping rule. It has no page yet.
-* ``page``: it got the alert's own page, or one that the alert shares with others.
-* ``acknowledged``: it was told that somebody has taken the alert.
-* ``resolved``: it was told the end.
+* ``ticket``: the destination got a ticket.
+* ``named``: an update said that the service fails because a service that it needs is down. The alert has no page of its
+  own.
+* ``returned``: an update said that the service fails again soon after recovering. This *return* has not paged yet.
+* ``page``: the destination got the alert's own page, or a page that the alert shares with others.
+* ``acknowledged``: the destination was told that somebody has acknowledged the alert.
+* ``resolved``: the destination was told that the alert is over.
 """
 
 LOG = "log"
@@ -30,12 +38,15 @@ REMINDER = "reminder"
 JOINED = "joined"
 """The reason of an update that adds a service to a page that the destination has."""
 FOLLOWS = "follows"
-"""The reason of an update for a service that fails with one that it needs."""
+"""The reason of an update that says that a service fails because a service that it needs is down."""
 
 PAGE_SUFFIX = ""
-"""The end of a page's key in a pager, after the incident's id."""
+"""The suffix of a page's key in a pager. It is empty, so the key is just the incident's id."""
 TICKET_SUFFIX = ".ticket"
-"""The end of a ticket's key. A ticket may become a page, and that would wake nobody under a key that is open."""
+"""The suffix of a ticket's key.
+
+A ticket may become a page. The two need different keys, because a pager wakes nobody for a key that is already open.
+"""
 
 UNANSWERED_SECONDS = 5.0
 """The time after which an unanswered notification counts as undelivered. It is not resent: it may have arrived."""
@@ -44,28 +55,35 @@ ABANDON_AFTER_SECONDS = 24 * 3600.0
 
 
 class Reported(msgspec.Struct, frozen=True):
-    """One alert as it was last reported to a destination."""
+    """One alert as it was last reported to a destination.
+
+    ``at`` and ``reminded_at`` are on delivery's *clock for waiting*, which does not jump when the system's time is
+    changed.
+    """
 
     service: str
     stage: Stage
     at: float
-    """When its page or ticket was planned, on the clock for waiting. Escalations and reminders count from then."""
+    """When delivery decided to send the page or ticket. Escalations and reminders count from then."""
     pages: int = 0
-    """The alert's count of pages as last reported. If the alert's is higher, another page is owed."""
+    """The alert's count of pages as last reported. If the alert's count is now higher, another page is owed."""
     changes: int = 0
-    """The alert's count of changes as last reported. If the alert's is higher, an update is owed."""
+    """The alert's count of changes as last reported. If the alert's count is now higher, an update is owed."""
     failing_at: str = msgspec.field(default="", name="extent")
     """The checks, zone and address that were reported as failing."""
     woken_for: int | None = None
-    """The alert's count of returns when a message about it last opened an alert in a pager."""
+    """The failure for which a pager last woke somebody, so that it does not wake them twice for the same one.
+
+    0 is the alert's first failure, 1 its first return, and so on. None means that nobody has been woken.
+    """
     reminded_at: float = NEVER
     """The time of the latest reminder, on the clock for waiting."""
     page_sent_at: float = NEVER
-    """The time of day of its page, which it may share with other alerts."""
+    """The time of the alert's page on the ordinary clock. Alerts that share one page have the same value."""
 
     @property
     def is_open(self) -> bool:
-        """True if the destination has yet to hear of its end."""
+        """True if the destination has not been told that the alert is over."""
         return self.stage != "resolved"
 
     @property
@@ -75,12 +93,12 @@ class Reported(msgspec.Struct, frozen=True):
 
     @property
     def awaits_acknowledgement(self) -> bool:
-        """True if, for all that the destination knows, somebody still has to take it."""
+        """True if, as far as the destination knows, somebody still has to acknowledge the alert."""
         return self.stage in ("page", "returned")
 
 
 class PagerEvent(NamedTuple):
-    """A change to one alert in a pager, whose key is the incident's id and the ``suffix``."""
+    """A change to one entry in a pager. The entry's key is the incident's id followed by ``suffix``."""
 
     action: Literal["trigger", "update", "resolve"]
     suffix: str = PAGE_SUFFIX
@@ -90,8 +108,8 @@ class PagerEvent(NamedTuple):
 class Notification:
     """One message to one destination.
 
-    It also says what the destination knows afterwards (``told`` and ``held``). The latest notification to each
-    destination is therefore all that a restart needs to go on.
+    It also says what the destination knows afterwards (``told`` and ``held``). After a restart, delivery can therefore
+    continue from the latest notification to each destination.
     """
 
     incident: Incident
@@ -107,23 +125,30 @@ class Notification:
     title: str = ""
     """This stays the same too, because mail clients group messages by their subject."""
     only: tuple[str, ...] = ()
-    """After a partial delivery, the recipients that it has yet to reach. Empty means all."""
+    """The recipients still to be reached, if an earlier attempt reached only some of them. Empty means all."""
     address: str = ""
-    """The destination's address, by which its messages are found again if it gets another name."""
+    """The destination's address, by which its messages are found again if the destination is renamed."""
     origin: str | None = None
-    """Why a destination outside the routes gets it: ``escalation``, ``fallback``, or to ``follow`` one of those."""
+    """Why the destination gets this message although no routing rule selects it, or None if a rule does.
+
+    ``escalation`` means that a page went unacknowledged, and ``fallback`` that another destination could not be
+    reached. ``follow`` marks a later message to a destination that was brought in for one of those two reasons.
+    """
     remark: str = ""
     """The origin, as a sentence for the reader."""
     announces: tuple[str, ...] = ()
-    """The alerts whose page it is, or for whose page it stands."""
+    """The services whose alerts this message announces, either as a page or as an update sent in place of a page."""
     services: tuple[str, ...] = ()
-    """The destination's own services, if the incident has others that its link must not acknowledge."""
+    """The services that the message's acknowledgement link is limited to.
+
+    It is set if the incident also has services that do not belong to this destination.
+    """
     events: tuple[PagerEvent, ...] = ()
-    """What it does in a pager, in order."""
+    """The changes that this message makes in a pager, in order."""
     told: tuple[Reported, ...] = ()
     """What the destination knows of each alert afterwards."""
     held: tuple[str, ...] = ()
-    """The suffixes of the alerts that a pager has open afterwards."""
+    """The suffixes of the keys that are open in the pager after this message."""
     is_from_older_release: bool = False
     """True if ``events``, ``told`` and ``held`` were inferred when it was loaded, because it was stored without them."""
     link: str = field(default="", repr=False)
@@ -144,7 +169,10 @@ class Notification:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PendingNotification:
-    """A notification that its destination has not accepted yet."""
+    """A notification in the *outbox*, the queue of those that their destinations have not accepted yet.
+
+    ``number`` identifies it in the outbox, and ``next_at`` is the time of the next attempt to send it.
+    """
 
     number: int
     created_at: float

@@ -21,7 +21,10 @@ class StoredIncidents(TypedDict):
 
 
 class OpenIncidents:
-    """At most one open incident per key, by default its detector's, plus the most recently closed ones."""
+    """The open incidents, at most one for each key, plus the most recently closed ones.
+
+    An incident's key is ``detection.key``, which names its detector, unless :meth:`record` is given another.
+    """
 
     def __init__(self) -> None:
         self.open: dict[str, Incident] = {}

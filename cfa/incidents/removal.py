@@ -7,7 +7,7 @@ from cfa.incidents.incident import Incident
 NO_LONGER_WATCHED = "no_longer_watched"
 """The reason for closing an incident whose service, check or endpoint was removed."""
 NO_RECENT_RESULTS = "no_recent_results"
-"""The reason for closing a ticket whose warnings were neither repeated nor disproved."""
+"""The reason with which a detector closes a ticket when no recent result shows whether its warning still holds."""
 IN_FLIGHT_SECONDS = 3.0
 """The time for in-flight results to arrive after a removal.
 

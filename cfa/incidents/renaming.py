@@ -9,13 +9,19 @@ from fivenines_core.wire.marked_values import Changes, change_marked
 from fivenines_core.wire.marks import Mark
 
 _SCOPE_KEYS_WITH_A_SERVICE = ("service", "table", "group")
-"""A table or a group of tables may be a service's route, such as ``shop/checkout``."""
+"""The keys whose value may contain a service's name, in a *scope* such as ``{"service": "shop"}``.
+
+A scope says what an incident or a mute (a silence or maintenance window) is about. ``table`` and ``group`` are listed
+because they may hold one of a service's routes, such as ``shop/checkout``, in place of database tables.
+"""
 
 
 def with_current_names(stored: Any, stored_type: Any, renames: Renames) -> Any:
-    """Return decoded JSON or msgpack with the names that ``stored_type`` marks translated.
+    """Return ``stored``, which is decoded JSON or msgpack, with each former name of a service replaced.
 
-    Sentences, such as an incident's summary, stay as they were written.
+    ``stored_type`` is the type that the data was encoded from. Its annotations carry a :class:`Mark` on each field that
+    holds a service's name or a scope, and only those fields are changed. Sentences, such as an incident's summary, stay
+    as they were written.
     """
     changes: Changes = {
         Mark.SERVICE_NAME: renames.name,

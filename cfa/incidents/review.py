@@ -1,8 +1,17 @@
 """Decide whether one alert is muted now, and whether it calls for a page (pure).
 
-The detector says that a failure deserves a page. The review says whether that page is due now, and adds the further
-ones: after a mute, after a needed service has recovered, and after a restore. It only counts them. Who gets them is
-decided in :mod:`cfa.delivery`.
+An *alert* is one service's problem within an incident. It is *muted* while a silence, a maintenance window or another
+incident that explains it holds back its messages.
+
+The detector says that a failure deserves a page. The review says whether that page is due now. It also calls for a page
+if the service still fails after a mute has ended, after a service that it needs has recovered, or after the engine's
+state was restored from a backup.
+
+The review sends nothing: it only counts pages on the alert. ``has_paged`` means that a page was counted, even if
+:mod:`cfa.delivery`, which decides who gets what, then sends only an update.
+
+A failure that comes back soon after its recovery is a *return*. An alert's failures are numbered: ``FIRST_FAILURE`` is
+0, and its returns count from 1. ``paged_for`` is the number of the failure that last paged.
 """
 
 from collections.abc import Mapping
@@ -25,7 +34,9 @@ from fivenines_core.wire.incident import AffectedService
 class Review:
     """The review of one incident's alerts at the time ``at``.
 
-    An alert is passed with its service's ``part``, which is None if the alert is the whole incident.
+    An alert is passed with its ``part``: the service's own entry among the services that fail in the incident. ``part``
+    is None if the incident has no such entries, and so has a single alert. ``needs`` has the rules for services that
+    depend on others, ``evidence`` gives the latest probe results, and ``faults`` reports exceptions.
     """
 
     incident: Incident
@@ -37,8 +48,9 @@ class Review:
     faults: FaultBarrier
 
     def reviewed(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
-        """Return an alert as it is now."""
-        # An alert is reviewed once more as it ends. The mutes that it has then decide who hears of that.
+        """Return the alert with its mutes and its count of pages brought up to date."""
+        # An ended alert is reviewed only at the moment at which it ends. Its mutes at that moment decide who is told of
+        # the end, so they must not change afterwards.
         if alert.phase == "ended" and alert.changed_at != self.at:
             return alert
         try:
@@ -51,7 +63,10 @@ class Review:
         return alert
 
     def _without_rules(self, alert: AlertStatus) -> AlertStatus:
-        """Return an alert whose review has failed. A needless page is better than a lost one."""
+        """Return the alert unmuted, and paging if it is due, after its review has raised an exception.
+
+        A needless page is better than a lost one.
+        """
         alert = replace(alert, muted_by=(), causes=())
         if alert.is_firing_unmuted and not alert.has_paged:
             return alert.with_page(self.incident.reason, self.at)
@@ -71,7 +86,8 @@ class Review:
             reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
             alert = alert.with_page(reason, self.at, failure)
 
-        # Causes are looked for only until the page is out. A needed service that fails later cannot take it back.
+        # A cause is a needed service that has already paged, so that delivery can send an update in place of this
+        # alert's page. Causes are added only until the page is counted, because a page cannot be taken back.
         pages_now = alert.has_paged and alert.changed_at == self.at
         has_returned_without_page = alert.returns > 0 and not alert.has_paged
         if pages_now or has_returned_without_page:
@@ -82,18 +98,20 @@ class Review:
         """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""
         if self.incident.paged_at is None:
             return None
+        # ``was_due`` is false until the service has been down for its own ``page_after``.
         if part and not part.was_due:
             return None
         returns = self.incident.returns_of(part)
         if returns is None:
             return FIRST_FAILURE
-        # Under the flapping rule, only a return that has lasted pages.
+        # A return pages only once it has lasted. ``lasting`` is the number of the latest such return, or 0.
         return returns.lasting or None
 
     def _confirm_restore(self, alert: AlertStatus) -> AlertStatus:
-        """Announce an alert from a backup again, once a new probe has failed.
+        """Announce an alert that was restored from a backup again, once a new probe has failed.
 
-        Since the backup, its outage may have been resolved and another begun. The old acknowledgement is not for that.
+        Since the backup was taken, the outage may have ended and another begun. An acknowledgement from the backup does
+        not cover a new outage, so an acknowledged page is repeated. Any other alert gets an update.
         """
         if alert.restored_at is None:
             return alert
@@ -127,7 +145,7 @@ class Review:
         return ids
 
     def _windows_of_needed(self, alert: AlertStatus) -> list[tuple[Mute, str]]:
-        """Return the active maintenance windows of the services that an alert's service needs, each with that one."""
+        """Return a pair of window and service name for each needed service that is under maintenance now."""
         if self.incident.severity != "page":
             return []
         service = self.incident.service_of(alert)
@@ -138,7 +156,7 @@ class Review:
         return windows
 
     def _covering_windows_of_needed(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
-        """Return the ids of those windows whose work is, or may yet prove to be, the reason why the alert fails."""
+        """Return the ids of the needed services' windows whose maintenance explains the failure, or may yet do so."""
         ids = []
         for window, needed in self._windows_of_needed(alert):
             follower = self.needs.as_follower(self.incident, alert, part, self.at)
@@ -147,10 +165,14 @@ class Review:
         return ids
 
     def _unmute(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
-        """Return an alert that its mutes no longer cover. It pages if it still fails, and nobody has taken it."""
+        """Return the new status of an alert that its mutes no longer cover.
+
+        The alert pages if it still fails and nobody has acknowledged the failure.
+        """
         reason = unmute_reason(alert.muted_by, self.mutes, self.at)
         unmuted_at = alert.unmuted_at or self.at
-        # The work may have ended just in time. Only a probe that fails after the mute shows that it has not.
+        # The service may have recovered just as the mute ended, so the alert stays muted until a later probe fails.
+        # There is no such wait if the failure has spread beyond a mute that is still active (``BROADER``).
         if reason != BROADER and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
             return replace(alert, unmuted_at=unmuted_at)
 

@@ -6,11 +6,15 @@ from fivenines_core.wire.incident import TimelineEntry
 
 MAX_ENTRIES = 500
 FIRST_ENTRIES = 20
-"""The beginning of an incident is always kept."""
+"""The number of entries at the start of a timeline that are never dropped."""
 
 
 def with_entry(timeline: Sequence[TimelineEntry], entry: TimelineEntry) -> list[TimelineEntry]:
-    """Append an entry. A full timeline drops its oldest update, or else its oldest entry that no operator wrote."""
+    """Return the timeline with ``entry`` appended, and with one older entry dropped if the timeline is full.
+
+    The first ``FIRST_ENTRIES`` entries and those that an operator wrote are always kept. Among the others, the oldest
+    ``updated`` entry is dropped or, if there is none, the oldest entry of any kind.
+    """
     entries = [*timeline, entry]
     if len(entries) <= MAX_ENTRIES:
         return entries

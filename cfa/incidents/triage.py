@@ -1,10 +1,14 @@
 """Apply mutes and operator actions to the detectors' incidents, and add each alert's status (pure).
 
 Every event from the detectors passes through triage before delivery. A *mute* is a silence or a maintenance window.
-:mod:`cfa.incidents.review` has the rules for one alert; this module keeps the state, and turns changes into events.
+Services whose checks fail together share an incident, in which each has a *part*. An *alert* is the paging status of
+one part, or of the whole incident if it has no parts. :mod:`cfa.incidents.review` has the rules for *reviewing* one
+alert, which brings its mutes and pages up to date. This module keeps the state, and turns changes into events.
 
-Triage knows nothing of destinations. Its state depends only on the order of the results and operator actions, so a
-replay reproduces it.
+Triage knows nothing of destinations, and only counts pages. An alert *has paged* once a page was counted for it, even
+if delivery then sends only an update, as it does where the page of a needed service already covers the failure.
+
+Triage's state depends only on the order of the results and operator actions, so a replay reproduces it.
 """
 
 from collections.abc import Iterable, Mapping
@@ -30,11 +34,11 @@ from fivenines_core.wire.incident import AffectedService, Severity
 from fivenines_core.wire.marks import NEVER
 
 MANY_ALERTS = 100
-"""More alerts than this are reviewed once a second instead of after each result."""
+"""With more alerts than this, :meth:`Triage.review_all` does its work only once a second, not after each result."""
 
 
 class StoredTriage(TypedDict):
-    """The form of :class:`Triage` in a snapshot. ``dossiers`` is the released name of its incidents."""
+    """The form of :class:`Triage` in a snapshot. The incidents are under ``dossiers``, as in older releases."""
 
     applied: int
     mutes: list[Mute]
@@ -83,7 +87,8 @@ class Triage:
     def process_events(self, events: Iterable[IncidentEvent]) -> list[IncidentEvent]:
         """Return the detectors' events with their alerts, and the events that triage adds to them.
 
-        An event that raises an exception is left out. The evaluator then reports its incident again.
+        If processing an event raises an exception, ``faults`` reports it and the event is left out. The change is not
+        lost, because after any exception the evaluator passes all incidents through triage again.
         """
         processed = []
         for event in events:
@@ -96,18 +101,22 @@ class Triage:
         self.incidents[event.incident.id] = triaged
         self.needs.forget_index()
 
-        # For checks, delivery finds out by itself what has changed: it compares each service's part.
+        # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
+        # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
+        # the changes itself by comparing each service's part with what it last sent.
         has_news = event.event == "updated" and event.reason != FIGURES and event.incident.source is not Source.CHECKS
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
 
         reviewed = self._review(triaged, event.at)
+        # The detector asked for a page but the review counted none, as under a silence. The timeline shows "muted".
         is_page_held_back = event.event == "paged" and not any(each.event == "paged" for each in reviewed)
         if is_page_held_back:
             triaged.held_back_pages.append(event.at)
             event = replace(event, event="muted")
 
-        # The detector's event now carries the reviewed alerts. A second one is needed only if it names something else.
+        # The detector's event is returned with the reviewed alerts, so it already carries the review's changes. The
+        # review's own event is added only if it is a page or an unmuting that the detector's event does not name.
         further = [each for each in reviewed if each.event not in (event.event, "updated", "muted")]
         return [replace(event, incident=triaged.view(event.incident)), *further]
 
@@ -234,9 +243,11 @@ class Triage:
 
 
 def _page_for_timeline(triaged: TriagedIncident, changes: list[_Change]) -> _Change | None:
-    """Return the first change that the timeline shows as a page.
+    """Return the first change that the timeline shows as a page, or None.
 
-    A further service that reaches its ``page_after`` in an incident that has paged is shown as an update.
+    Not every counted page is shown as one. If the shop has paged, and the blog in the same incident is then down long
+    enough to page too, the blog's page is shown as an update. A page is shown if no other firing alert has paged
+    before, if it has a reason other than the incident's, or if it follows a mute.
     """
     pages = [change for change in changes if change.is_page]
     paged_alerts = [alert for alert in triaged.alerts if alert.phase == "firing" and alert.has_paged]
