@@ -89,7 +89,7 @@ class AlertFacts:
             pages=self.alert.pages,
             changes=self.alert.changes,
             failing_at=self.failing_at,
-            page_sent_at=self.alert.changed_at,
+            page_sent_at=self.alert.changed_at,  # when the alert called for the page; read only if it has one
         )
 
 
@@ -115,21 +115,23 @@ def compare(facts: AlertFacts, now: float) -> Step:
     ``now`` comes from the clock that times reminders and escalations, which does not jump with the system clock.
     """
     alert = facts.alert
-    told = facts.told if facts.told and facts.told.is_open else None
+    has_never_heard = facts.told is None
+    # An alert whose end the destination has heard of may fire again. It is then announced like a new one.
+    open_report = facts.told if facts.told and facts.told.is_open else None
 
     # Whoever has heard of an alert hears of its end, even if it has since been muted or routed elsewhere.
-    if told and alert.phase == "ended":
-        return Step(replace(told, stage="resolved"), "resolve", CHANGED)
-    if facts.owed is Owed.CLOSED_TICKET and facts.told is None:
+    if open_report and alert.phase == "ended":
+        return Step(replace(open_report, stage="resolved"), "resolve", CHANGED)
+    if facts.owed is Owed.CLOSED_TICKET and has_never_heard:
         return Step(facts.reported("resolved", now), "resolve", CHANGED)
 
-    if _is_ticket_due(facts, told):
+    if _is_ticket_due(facts, open_report):
         if facts.is_after_hours:
             return Step(facts.told)
         return Step(facts.reported("ticket", now), "ticket", alert.reason)
 
-    # A ticket woke nobody. If its alert now calls for a page, the destination counts as not told.
-    announced = told if told and told.stage != "ticket" else None
+    # A ticket woke nobody. So only a page or an update counts as having announced the outage.
+    announced = open_report if open_report and open_report.stage != "ticket" else None
     if facts.owed in (Owed.PAGE, Owed.UPDATE_FOR_RETURN) and (announced is None or alert.pages > announced.pages):
         return _announce(facts, announced, now)
     if announced:
@@ -178,8 +180,8 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     if facts.owed is Owed.UPDATE_FOR_RETURN and origin == "route":
         told = facts.reported("returned", now)
         if facts.was_just_named:
-            # The message of a moment ago has reported this return already. ``woken_for`` records that, so that a pager
-            # does not wake somebody a second time if the return lasts.
+            # The message of a moment ago has reported this return already. Its number among the service's returns is
+            # recorded as ``woken_for``, so that a pager does not wake somebody a second time if this return lasts.
             return Step(replace(told, woken_for=alert.returns))
         return Step(told, "update", RETURNED)
 

@@ -119,7 +119,8 @@ class DestinationWorker:
     # --- One delivery ---
 
     async def _deliver(self, batch: Batch) -> None:
-        messages = self._pacer.messages(batch, self._outbox.clock())
+        # Each message is keyed by the numbers of the rows that it stands for.
+        messages: dict[tuple[int, ...], Notification] = self._pacer.messages(batch, self._outbox.clock())
         rows = {pending.number: pending.notification for pending in batch}
         signed = []
         for numbers, message in messages.items():
@@ -142,11 +143,12 @@ class DestinationWorker:
 
         Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code.
         """
-        now = self._outbox.clock()
+        at = self._outbox.clock()
         if len(notifications) > 1 and isinstance(self._destination, BatchingDestination):
-            attempt = asyncio.ensure_future(self._destination.send_together(notifications, now))
+            attempt = asyncio.ensure_future(self._destination.send_together(notifications, at))
         else:
-            attempt = asyncio.ensure_future(self._destination.send(notifications[0], now))
+            # The pacer gives several notifications at once only to a destination that can send them together.
+            attempt = asyncio.ensure_future(self._destination.send(notifications[0], at))
         try:
             await self._wait(attempt, {notification.incident.id for notification in notifications}, numbers)
             return attempt.result()
@@ -218,6 +220,7 @@ class DestinationWorker:
         at = self._outbox.clock()
         now = self._outbox.monotonic()
         recipients_left = {number: failure.left.get(key, failure.only) for number, key in keys.items()}
+        # Recipients are listed only after a partial delivery. After a complete failure, every list is empty.
         has_reached_some = any(recipients_left.values())
         if has_reached_some:
             # One recipient's request for a pause must not hold back the pages of the others.

@@ -100,6 +100,7 @@ class EvaluatorState:
         self.versions = VersionHistory()
         self.probed_tables: set[str] = set()
         self.scopes = EnclosingScopes(config.region, self.statistics.cube, self.servers)
+        # These are the functions with which triage asks the detectors for their latest results.
         evidence = Evidence(
             expand_scope=self.scopes.expand,
             explaining_ids=self._explaining_ids,
@@ -183,7 +184,11 @@ class EvaluatorState:
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
     def _retract_host(self, host: str) -> None:
-        """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts."""
+        """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts.
+
+        The results of checks stay. A host is judged only by its probes of tables, and the detector for checks outvotes
+        a faulty location by itself.
+        """
         statistics = self.statistics
         since = self.at - SCAN_WINDOW_SECONDS
         # ``rows`` is a structured array of recent attempts. Its column "received" is their time of arrival, and "place"
@@ -197,6 +202,7 @@ class EvaluatorState:
             # retracted already or never counted, and must not be subtracted now.
             was_counted = recent["received"] > self.observers.returned_at.get(host, NEVER)
             statistics.retract(recent.compress(is_from_host & was_counted))
+        # Counts can be subtracted. The scores of the statistical test cannot, and are computed again.
         statistics.rebuild_evidence(self.observers.trusted_rows(statistics.cube, recent))
         with_checks = {name for name, service in self.config.inventory.services.items() if service.checks}
         self.versions.retract(host, since, keep=with_checks)
@@ -206,7 +212,7 @@ class EvaluatorState:
     # --- What one detector needs to know of the others ---
 
     def _page_thresholds_for(self, scope: Mapping[str, str]) -> PageThresholds:
-        """Return the thresholds for paging, which are stricter while maintenance elsewhere reduces redundancy."""
+        """Return the thresholds for paging. While maintenance elsewhere reduces redundancy, a failure pages sooner."""
         if self.triage.is_redundancy_reduced(scope, self.at):
             return REDUCED_REDUNDANCY_THRESHOLDS
         return NORMAL_THRESHOLDS

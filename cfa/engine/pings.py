@@ -1,8 +1,10 @@
 """Queue the pings of jobs for the engine's loop, and check the jobs' deadlines (shell).
 
-Neither a ping nor a deadline can be replayed from the feed. So a ping is committed with its job's state before it is
-confirmed, and a step that changes an incident is committed with a snapshot. After a restart, the snapshot has the
-incidents, and the stored states have the pings that came later.
+A scheduled job reports each run with a *ping*, an HTTP request. The engine's loop calls :meth:`PingQueue.step` to apply
+the pings that have arrived, and to notice those that are overdue.
+
+After a crash, the engine can read the results of probes again from the collector, but not the pings. So a ping is
+confirmed to its sender only once the job's new state has been saved.
 """
 
 import asyncio
@@ -19,9 +21,10 @@ MAX_QUEUED = 1_000
 EVALUATION_SECONDS = 0.5
 """Without new pings, the deadlines are checked this often."""
 PAUSE_SECONDS = 3.0
-"""A longer time between two steps is a downtime: the machine slept, or the engine was stuck."""
+"""A longer time between two steps is a pause: the machine slept, or the engine was stuck."""
 
 Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
+"""The engine's function that stores incident events, and the states of the jobs that have pinged, by service."""
 
 
 class _QueuedPing(NamedTuple):
@@ -44,7 +47,10 @@ class PingQueue:
 
     @property
     def is_listening(self) -> bool:
-        """True if pings are applied in time. The web console receives them, and holds each for ``HOLD_SECONDS``."""
+        """True if a ping that arrives now will be applied in time. The engine's readiness check asks this.
+
+        The web console receives the pings and passes them on. After ``HOLD_SECONDS`` it answers the job with an error.
+        """
         return self._clock() - self._stepped_at <= HOLD_SECONDS
 
     async def submit(self, service: str, ping: Ping) -> bool:
@@ -64,6 +70,7 @@ class PingQueue:
             return
         jobs = self._evaluator.jobs
         if elapsed > PAUSE_SECONDS:
+            # A ping that was due in a long pause may have been lost. This excuses the jobs for such a ping.
             jobs.resume(at)
         self._stepped_at = at
         waiting = self._waiting

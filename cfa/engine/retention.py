@@ -9,10 +9,11 @@ PERIOD_SECONDS = 3600.0
 
 
 async def delete_expired_periodically(store: StateStore, clock: Callable[[], float]) -> None:
-    """Run until cancelled. A clock that jumps ahead, or is ahead in the first hour, deletes nothing early."""
-    now = clock()
+    """Delete what has expired once an hour, until cancelled."""
+    trusted_now = clock()
     while True:
         await asyncio.sleep(PERIOD_SECONDS)
-        # The time for deleting advances at most twice as fast as real time.
-        now = min(clock(), now + 2 * PERIOD_SECONDS)
-        await store.run(store.delete_expired, now)
+        # A clock that is set a year ahead by mistake must not delete a year of history. So the time that counts here
+        # advances by at most two hours in each hour, which leaves somebody time to correct the clock.
+        trusted_now = min(clock(), trusted_now + 2 * PERIOD_SECONDS)
+        await store.run(store.delete_expired, trusted_now)

@@ -5,7 +5,8 @@ before it pages.
 
 If the shop ``needs`` the database, and the database has paged, the database becomes a *cause* of the shop's alert.
 Delivery then sends an update in place of a second page, to the destinations that have the database's page. If the shop
-still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause, and pages.
+still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause. That pages
+the destinations that have had only the update.
 
 ``alert.has_paged`` means that a page was counted for the alert. It is true for the shop too, even if delivery sends
 only the update.
@@ -40,7 +41,7 @@ class Needs:
     """The rules for ``needs``.
 
     They read the other services' alerts in ``incidents``, which :mod:`cfa.incidents.triage` keeps current, and ask
-    ``evidence`` for the latest probe results. In ``is_failing``, the time ``NEVER`` accepts a result of any age.
+    ``evidence`` for the latest probe results.
 
     An alert is passed with its incident and its ``part``: the service's own entry among the services that fail in that
     incident. ``part`` is None if the incident has no such entries, as for a scheduled job.
@@ -63,9 +64,14 @@ class Needs:
             incident.category == "availability"
             and alert.is_firing_unmuted
             and alert.has_paged
-            and self._evidence.is_failing(incident, alert.service, NEVER)
+            and self._is_failing(incident, alert)
             and self._evidence.is_watched(incident, alert.service, at)
         )
+
+    def _is_failing(self, incident: Incident, alert: AlertStatus) -> bool:
+        """Return whether an alert fails by its latest results, however old they are."""
+        results_since = NEVER
+        return self._evidence.is_failing(incident, alert.service, results_since)
 
     def with_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
@@ -78,7 +84,8 @@ class Needs:
         for other in self._alerts_of(needed - known):
             # If the shop was already failing when the database paged in the same incident, that page names both
             # services. The page is then the shop's own too, so the database is not added as a cause.
-            shares_the_page = other.incident.id == incident.id and began_at <= other.alert.changed_at
+            other_paged_at = other.alert.changed_at
+            shares_the_page = other.incident.id == incident.id and began_at <= other_paged_at
             if shares_the_page or not self.is_explaining(other.incident, other.alert, at):
                 continue
             if can_explain(other.incident, incident, part, self._inventory):
@@ -101,7 +108,7 @@ class Needs:
         if needed.isdisjoint(self._evidence.suspects(at)):
             return False
         # If the service has just recovered, waiting any longer would let its alert end without a page.
-        if not self._evidence.is_failing(incident, alert.service, NEVER):
+        if not self._is_failing(incident, alert):
             return False
         has_cause_already = bool(self.with_causes(incident, alert, part, at).causes)
         return not has_cause_already
@@ -136,7 +143,7 @@ class Needs:
             # A needed service that has failed again soon after a recovery (``returns``) keeps its alert firing until it
             # has been healthy for ten minutes. The services that need it must not wait that long to page, so its latest
             # results decide whether it still fails.
-            if other.alert.returns and not self._evidence.is_failing(other.incident, other.alert.service, NEVER):
+            if other.alert.returns and not self._is_failing(other.incident, other.alert):
                 continue
             failing.add(other.service)
         return failing
@@ -150,6 +157,7 @@ class Needs:
         service = self._inventory.services.get(alert.service)
         if service is None:
             return 0.0
+        # A recent short outage may lengthen the wait for a first page. It does not lengthen this one.
         seconds, _ = page_after(service, had_short_outage=False)
         return seconds
 
@@ -160,6 +168,7 @@ class Needs:
         failing_since = incident.failing_since(part)
 
         def outlasts(recovered_at: float) -> bool:
+            # The database came back at 12:00, and the shop began to fail only at 12:10. That is the shop's own failure.
             began_later = recovered_at + self._page_after(alert) < failing_since
             return began_later or self._has_outlasted(incident, alert, recovered_at, at)
 

@@ -126,7 +126,7 @@ class ServiceBoard:
     def _is_measured_in_time(self, number: int) -> bool:
         """Return whether a service has an uptime, which it does if it has checks or only request counters.
 
-        A probed database has no uptime, and neither has a service that is only a scheduled job.
+        A probed database is measured by the share of its requests that succeed, and a scheduled job by its runs.
         """
         facts = self._states.facts[number]
         if self.names[number] == self._store_name:
@@ -155,9 +155,12 @@ class ServiceBoard:
         if not timeline.watched:
             return False
         first_hour = self._first_probed_at(number)
-        recorded_from, _ = timeline.watched[0]
+        if first_hour is None:
+            return False
         # Only the hour of the first probe is known, so probing is certain to have begun only by the end of that hour.
-        return first_hour is not None and max(first_hour + HOUR, start) < recorded_from
+        probed_from = max(first_hour + HOUR, start)
+        recorded_from, _ = timeline.watched[0]
+        return probed_from < recorded_from
 
     # --- The order ---
 
@@ -230,6 +233,7 @@ class ServiceBoard:
         slow = self._config.objectives.slow.get(name)
         page_after_seconds, page_after_reason = self._page_after(number)
         earned_budget = self._earned_budget(number)
+        # Without scheduled probes, the attempts of 30 days cannot be foreseen. The earned budget then stands in.
         full_budget = self._full_budget(number) or earned_budget
         return Service(
             name=name,
@@ -323,7 +327,8 @@ class ServiceBoard:
         good, bad = self.counts[LONGEST, number].tolist()
         attempts_last_hour = int(self.counts[SHOWN_WINDOWS["1h"], number].sum())
         left = budget_remaining(good, bad, float(self._allowed_failure_ratio[number]))
-        seconds = earned_budget_seconds(left, self._burn_rate(number), hours=(good + bad) / max(1, attempts_last_hour))
+        hours_of_history = (good + bad) / max(1, attempts_last_hour)  # if the traffic was always as it is now
+        seconds = earned_budget_seconds(left, self._burn_rate(number), hours=hours_of_history)
         return _ProbeBudget(left, None if seconds is None else self.at + seconds)
 
     def _full_budget(self, number: int) -> _ProbeBudget | None:

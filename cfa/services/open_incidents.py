@@ -78,11 +78,13 @@ def _job_recovered_at(job: Job) -> float | None:
     """Return the first of a job's unbroken successful runs, or None if it fails now."""
     if job.failure:
         return None
-    # The series of successes is broken, as when fivenines was off and excused a run. So only the last counts.
+    # A job is "confirmed" while nothing has been in doubt since its last success. A run that was excused because
+    # fivenines was off breaks the series, and only the last success counts then.
     if not job.state.is_confirmed:
         return job.state.last_success_at
-    healthy_since, _ = job.state.healthy[-1]
-    return healthy_since
+    healthy_spans = job.state.healthy
+    first_success_at, _last_success_at = healthy_spans[-1]
+    return first_success_at
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
@@ -97,7 +99,8 @@ def incidents_by_service(
     evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident]
 ) -> dict[int, list[Incident]]:
     """Group incidents by service number, worst first."""
-    # An incident from request counters names only its worst tables. The others are taken from the detector's alert.
+    # An incident from request counters names only its worst tables. The others are taken from the detector's alert,
+    # which lists all as *subjects*: their indexes among the counters. The catalogue knows each subject's service.
     counter_alerts = evaluator.counters.alerts.open if evaluator.counters else []
     subjects = {alert.incident.id: alert.subjects().tolist() for alert in counter_alerts if alert.incident}
     by_service: dict[int, list[Incident]] = {}

@@ -56,18 +56,24 @@ def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
 
 
 async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> None:
-    """Add a chunk of totals by table to the book. The larger totals by check are read only to estimate failures."""
+    """Add a chunk of totals by service (``tables``) to the book, in two passes.
+
+    These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
+    locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
+    """
     if not len(tables.start):
         return
     start = int(tables.start.min())
     end = int(tables.start.max()) + INTERVAL_SECONDS
-    failing = book.shares.add_tables(tables, book.unrecorded(start, end))
-    if not failing:
+    failed_intervals = book.shares.add_tables(tables, book.unrecorded(start, end))
+    if not failed_intervals:
         return
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
-        services = {service for service, at in failing if since <= at < until}
+        services = {service for service, interval in failed_intervals if since <= interval < until}
         if services:
-            book.shares.add_checks(await ledger.totals("checks", since, until), services, book.unexplained_share)
+            by_check = await ledger.totals("checks", since, until)
+            # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
+            book.shares.add_checks(by_check, services, book.unexplained_share)
 
 
 async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:

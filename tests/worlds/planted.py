@@ -35,8 +35,8 @@ FAULTS = {
     ),
     "no_all_clear_while_muted": Fault(
         "cfa.delivery.comparison:compare",
-        'if told and alert.phase == "ended":',
-        'if told and alert.phase == "ended" and not alert.muted_by:',
+        'if open_report and alert.phase == "ended":',
+        'if open_report and alert.phase == "ended" and not alert.muted_by:',
     ),
     "any_acknowledgement_stops_an_escalation": Fault(
         "cfa.delivery.owed:_unacknowledged_services",

@@ -12,9 +12,13 @@ Each period, called a *span* in :mod:`cfa.detectors.checks.rates`, is as long as
 partial failure is *sampled*: each failed probe stands for the time until the next one.
 
 **It resolves** once every target that failed has a confirmed recovery: a good result, and a second one from a probe
-that started ten seconds later. A check with limited retries needs only the first, and the time in which a retry would
-have failed. Without a good result nothing resolves. A partial failure must also have been healthy for a minute or
-three spans, and a flapping service (:mod:`fivenines_core.wire.flapping`) for ten minutes.
+that started ten seconds later. A check that may not be retried freely has no such second probe. One good result is then
+enough, after a wait for any failure that is still on its way. Without a good result nothing resolves. A partial failure
+must also have been healthy for a minute or three spans, and a flapping service (:mod:`fivenines_core.wire.flapping`)
+for ten minutes.
+
+``votes`` is everything that is known of the service: its results, and in ``votes.history`` its past outages. It also
+creates and fires the alerts.
 
 Mutes and :mod:`~cfa.detectors.checks.groups` then decide who is told.
 """
@@ -52,7 +56,8 @@ class OutageRule(msgspec.Struct, array_like=True):
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> list[Alert]:
         """Apply the votes on a target, which have just been counted."""
         # Failures that an earlier alert has dealt with, such as one that was resolved by hand, do not count again.
-        is_down = target.is_down and target.down_until > votes.history.counted_from
+        dealt_with_until = votes.history.counted_from
+        is_down = target.is_down and target.down_until > dealt_with_until
         # Failures of the past may prolong an alert, but they open none.
         if is_down and (self.alert or votes.is_down_now(key.check, target, now)):
             self._add_downtime(votes, key, target, now)
@@ -63,6 +68,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         # In a partial failure, a short run of failures has been sampled already, and must not add downtime twice.
         min_seconds = _long_seconds(votes, now) if alert.was_partial else 0.0
         targets = votes.results.checks[key.check].targets
+        # Begin, prolong or end this check's downtime, from which the uptime figures are computed.
         alert.downtime.follow(key.check, targets, target, votes.results.timing(key.check), min_seconds)
 
         # A blip ends with its first good result. An alert that has fired ends in evaluate, as time passes.
@@ -71,6 +77,9 @@ class OutageRule(msgspec.Struct, array_like=True):
         return self._end_if_over(votes, alert, now)
 
     def _add_downtime(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
+        """Add a target's downtime to the service's, open an alert if there is none, and page if that is due."""
+        # If one check is down from 12:00:00 to 12:00:20, and this one from 12:00:10 to 12:00:30, then the service's
+        # unbroken downtime has the start 12:00:00 and the end 12:00:30.
         start, end = votes.history.add_downtime(target.down_from, target.down_until)
         if self.alert is None:
             self.alert = votes.new_alert("outage", max(start, target.down_from))
@@ -79,8 +88,9 @@ class OutageRule(msgspec.Struct, array_like=True):
         alert.signal(Signal.DOWN)
         alert.record_failing(start, end)
 
-        # Messages say "down" if it has failed throughout, or if a partial failure has since become total.
-        if start <= alert.started_at or _is_long(votes, (start, end), now):
+        # With a down_span, messages say that the service is down. Without one, they say that some of its probes fail.
+        has_failed_throughout = start <= alert.started_at
+        if has_failed_throughout or _is_long(votes, (start, end), now):
             down_since = alert.down_span[0] if alert.down_span else max(start, alert.started_at)
             alert.down_span = (down_since, end)
 
@@ -199,9 +209,10 @@ class OutageRule(msgspec.Struct, array_like=True):
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
         else:
             _end_without_page(votes, alert, up_since, now)
-        # These are the last failures of an outage that has ended already. Grouping would open an incident for an alert
-        # that ends as a blip or as learned late, but opens none for one that has simply recovered.
-        if alert.started_at < votes.history.recorded_until:
+        # Timeouts still arrive after their outage has ended, and may start an alert of their own. A blip would get a
+        # new incident, so such an alert ends as merely recovered, which gets none.
+        previous_outage_ended_at = votes.history.recorded_until
+        if alert.started_at < previous_outage_ended_at:
             alert.end_reason = RECOVERED
         self.alert = None
         _put_on_record(votes, alert, now)
