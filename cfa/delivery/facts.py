@@ -66,6 +66,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         if context.now - context.record.sent_at < UPDATE_SECONDS:
             failing_at = told.failing_at
     else:
+        # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
         was_just_named = _was_just_named(context, alert)
         has_page_for_cause = _has_page_for_cause(context, alert)
         if latest_page and _may_share(context, alert, latest_page, was_just_named=was_just_named):
@@ -96,14 +97,18 @@ def _latest_page(context: PlanningContext) -> _Page | None:
     pages = []
     for told in context.record.open:
         alert = context.tracked.alerts.get(told.service)
-        if alert and alert.pages > 0 and told.has_page and told.pages == alert.pages:
+        if alert is None:
+            continue
+        knows_latest_page = alert.pages > 0 and told.pages == alert.pages
+        if told.has_page and knows_latest_page:
             pages.append(_Page(told, alert))
     return max(pages, key=lambda page: (page.alert.is_firing_unmuted, page.told.page_sent_at), default=None)
 
 
 def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was_just_named: bool) -> bool:
     """Return whether ``page``, which was sent for another alert, covers ``alert`` too, so that an update will do."""
-    # Nobody is still looking at the page of a service that has recovered or was silenced.
+    # Nobody is still looking at the page of a service that has recovered or was silenced. Such a page covers only a
+    # service that the latest message has just named.
     if not page.alert.is_firing_unmuted and not was_just_named:
         return False
     # Whoever has acknowledged a page answers only for the services that they knew of.
@@ -120,7 +125,8 @@ def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Pa
     # fired, as after a configuration reload, somebody may have acknowledged the page in the meantime.
     is_pager = context.destination in context.routes.pagers
     is_routed_here = context.routings.get(alert.service) == BY_ROUTE
-    return is_pager and is_routed_here and context.at - alert.changed_at > MERGE_SECONDS
+    fired_at = alert.changed_at
+    return is_pager and is_routed_here and context.at - fired_at > MERGE_SECONDS
 
 
 def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
@@ -130,9 +136,11 @@ def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
     last = context.record.last
     if last is None:
         return False
-    # ``services`` is set only if the incident also has other destinations' services. Otherwise all services that were
-    # still failing count. A service may have been renamed since that message.
-    listed = last.services or [part.service for part in last.incident.affected if part.until is None]
+    # A message has its own list of ``services`` only if some of the incident's services belong to other destinations.
+    # Otherwise it listed all that were still failing.
+    still_failing = [part.service for part in last.incident.affected if part.until is None]
+    listed = last.services or still_failing
+    # A service may have been renamed since that message, so its current name is compared.
     return any(context.inventory.renames.name(name) == alert.service for name in listed)
 
 
@@ -145,24 +153,27 @@ def _is_part_of_same_failure(tracked: TrackedIncident, alert: AlertStatus, page:
     part = tracked.parts.get(alert.service)
     if part is None:
         return False
-    # An alert can also page because its mute has ended, it was restored from a backup, or its cause has recovered. The
-    # other page did not say that. Only the incident's own reason, or a flapping service that stays down, can share.
+    # An alert can share a page only if it has the incident's own reason, or its flapping service stays down. Any other
+    # reason, such as the end of a mute or the recovery of its cause, is news that the other page did not bring.
     if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
         return False
     # An ordinary failure is grouped into an incident only if it may have begun before the page, so it needs no check.
     if not part.returns and not alert.causes:
         return True
-    # A flapping service, or one with a cause, can join an incident at any time, so its start must be checked. The
-    # page's time is recorded twice. If the system clock is set back, ``changed_at`` is moved back with it and
+    # A flapping service, or one with a cause, can join an incident at any time, so its start must be checked. An
+    # unknown start (``NEVER``) counts as earlier than any page.
+    began_at = part.returns.since if part.returns else (part.since or NEVER)
+    # The page's time is recorded twice. If the system clock is set back, ``changed_at`` is moved back with it and
     # ``page_sent_at`` is not, so the earlier of the two counts.
-    began_at = part.returns.since if part.returns else part.since or NEVER
-    return began_at <= min(page.told.page_sent_at, page.alert.changed_at)
+    paged_at = min(page.told.page_sent_at, page.alert.changed_at)
+    return began_at <= paged_at
 
 
 def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
     """Return whether the latest message named the service while it was pending, a moment before its alert fired."""
     last = context.record.last
-    if last is None or not alert.is_firing_unmuted or alert.changed_at - last.at > MERGE_SECONDS:
+    fired_at = alert.changed_at
+    if last is None or not alert.is_firing_unmuted or fired_at - last.at > MERGE_SECONDS:
         return False
     pending = (part.service for part in last.incident.affected if part.state == "pending")
     return any(context.inventory.renames.name(name) == alert.service for name in pending)
@@ -184,9 +195,11 @@ def _has_page_for_cause(context: PlanningContext, alert: AlertStatus) -> bool:
         if record is None:
             continue
         for told in record.open:
-            paged = other.alerts.get(told.service)
-            if paged and told.has_page and causes & services_of(other.incident, paged, context.inventory):
-                return True
+            other_alert = other.alerts.get(told.service)
+            if other_alert and told.has_page:
+                paged_services = services_of(other.incident, other_alert, context.inventory)
+                if causes & paged_services:
+                    return True
     return False
 
 
@@ -194,6 +207,7 @@ def _has_page_for_cause(context: PlanningContext, alert: AlertStatus) -> bool:
 
 
 def _is_reminder_due(context: PlanningContext, alert: AlertStatus, told: Reported) -> bool:
+    """Return whether a page is still unacknowledged a whole interval after it (``told.at``) or its latest reminder."""
     incident = context.tracked.incident
     interval = context.inventory.remind_seconds_of(incident.service_of(alert))
     if not interval or incident.is_test or not told.awaits_acknowledgement:

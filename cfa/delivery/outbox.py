@@ -93,12 +93,14 @@ class Outbox(OutboxState):
         A pacer holds new messages back for a while after the previous one, in order to group them. Without these times,
         a reload would cut that wait short.
         """
-        self.delivered_at = await self.store.run(self.store.last_delivery_times) | self.delivered_at
+        # Both queries return a time for each destination. A "trigger" is the kind of notification that pages.
+        stored_times = await self.store.run(self.store.last_delivery_times)
+        self.delivered_at = stored_times | self.delivered_at  # a time that is already in memory takes precedence
         paged_at = await self.store.run(self.store.last_delivery_times, "trigger")
 
         def on_monotonic_clock(at: float) -> float:
-            # A stored time in the future means that the clock was set back. abs() turns it into a time in the past, so
-            # that the next page is not held back until the clock has caught up.
+            # If ``at`` lies in the future, the clock was set back. abs() then turns it into a time in the past, so that
+            # the next page is not held back until the clock has caught up.
             return self.monotonic() - abs(self.clock() - at)
 
         for name, pacer in self._pacers.items():
@@ -109,6 +111,7 @@ class Outbox(OutboxState):
 
     def build_worker(self, destination: DestinationClient) -> DestinationWorker:
         """Return a new worker for one of the destinations."""
+        # A destination without a pacer of its own gets each notification in a separate message.
         pacer = self._pacers.get(destination.name) or Pacer(can_batch=False)
         return DestinationWorker(self, destination, pacer, self._wake_events[destination.name])
 

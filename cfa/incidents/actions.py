@@ -63,7 +63,11 @@ class OperatorAction:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordedAction:
-    """A journaled action: its ``number``, the feed entry it came ``after``, and its time (collector's clock)."""
+    """An action as it is stored.
+
+    ``number`` gives the order of the actions. ``after`` is the position of the last feed entry before the action, and
+    ``at`` is its time on the collector's clock.
+    """
 
     number: int
     after: int
@@ -90,6 +94,7 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
     names = [action.by, action.subject]
     if action.mute is not None:
         names += [action.mute.author, *action.mute.scope.values()]
+    # Line breaks are the only control characters that are let through.
     if not all(name.replace("\n", " ").isprintable() for name in names):
         return ActionRejection("bad_value", "a name has no tabs or other control characters")
     if action.kind in ("note", "publish", "notice") and not action.text.strip():
@@ -108,7 +113,10 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
 def validate_action(
     action: OperatorAction, at: float, incidents: Mapping[str, Incident], mutes: Mapping[str, Mute]
 ) -> ActionRejection | None:
-    """Return a rejection if ``action`` cannot be applied now, or None; ``incidents`` are those the evaluator holds."""
+    """Return a rejection if ``action`` cannot be applied now, or None.
+
+    ``incidents`` and ``mutes`` are those that the alarm engine holds in memory, by id.
+    """
     if rejection := validate_fields(action, at):
         return rejection
     if action.kind in ("notice", "end_notice"):
@@ -123,6 +131,7 @@ def validate_action(
 def _validate_new_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> ActionRejection | None:
     if mute_id in mutes:
         return ActionRejection("exists", f"{mute_id} exists already")
+    # Mutes that have yet to begin count too.
     in_force = sum(at < mute.over_at for mute in mutes.values())
     if in_force >= MAX_MUTES:
         return ActionRejection("too_many", f"{in_force} are in force; end some first")

@@ -1,12 +1,12 @@
 """Derive from five-minute counts when each service was watched, and what share of each interval failed (pure).
 
 The counts are ``Totals`` from the ledger, the collector's database. Each row of totals has a *key* that says what was
-counted and by whom: ``totals.key`` holds each row's index into ``totals.keys``. A *share* is the fraction of an
-interval's probes or requests that failed.
+counted and by whom. ``totals.keys`` lists the distinct keys, and the array ``totals.key`` holds each row's index into
+that list. A *share* is the fraction of an interval's probes or requests that failed.
 
 For a service that has only request counters, these shares are its downtime. For a service with checks, the alarm engine
 records outages to the second, and the shares are only an estimate for the *unrecorded* times, such as when the engine
-was not running. The estimate takes each check's share that enough locations saw, and then the worst check.
+was not running. The estimate is the share of the worst check, counting only failures that enough locations saw.
 
 Totals are read in two passes. Totals by table show when services were watched and when any check failed; for a check,
 the "table" is its service. The larger totals by check are then needed only for the times with failures.
@@ -68,6 +68,7 @@ class SourceCounts:
         if len(self.chunks) > 1:
             joined = np.concatenate(self.chunks, axis=1)
             worst_first = joined[:, np.argsort(-joined[SHARE])]
+            # np.unique sorts by start, and picks the first column for each start, which is now the worst.
             _, first_of_each_interval = np.unique(worst_first[START], return_index=True)
             self.chunks = [worst_first[:, first_of_each_interval]]
         return self.chunks[0]
@@ -126,9 +127,10 @@ class LedgerShares:
         row_of_keys = np.array([row_of_series[series] if series else unused_row for series in series_of_keys])
         starts = np.arange(totals.start.min(), totals.start.max() + 1, INTERVAL_SECONDS)
         columns = (totals.start - starts[0]) // INTERVAL_SECONDS
-        good, bad = count_grids(totals, row_of_keys[totals.key], columns, height=unused_row + 1)
+        rows = row_of_keys[totals.key]  # like ``columns``, it has one entry for each row of ``totals``
+        good, bad = count_grids(totals, rows, columns, height=unused_row + 1)
 
-        # A series was watched in every interval in which it has counts.
+        # A series was watched in every interval in which it has counts. For checks, only unrecorded intervals count.
         has_data = (good + bad > 0)[:unused_row]
         is_of_checks = np.array([series.source == CHECKS for series in all_series])
         has_data[is_of_checks] &= _are_inside(starts, unrecorded)
@@ -152,7 +154,9 @@ class LedgerShares:
         # The time is widened to whole steps: an hourly check has counts in only one interval of twelve, but it watches
         # the whole hour.
         step = self._step(series.service) if series.source == CHECKS else INTERVAL_SECONDS
-        insert(self._counts(series.service, series.source).watched, start // step * step, ceil(end / step) * step)
+        widened_start = start // step * step
+        widened_end = ceil(end / step) * step
+        insert(self._counts(series.service, series.source).watched, widened_start, widened_end)
 
     def _series_of(self, key: TotalKey, *, with_checks: bool) -> _Series | None:
         """Return the series that a key's counts belong to, or None if they do not count for uptime.
@@ -161,7 +165,7 @@ class LedgerShares:
         count of the same requests (``at_node``).
         """
         service = self._service_of(key)
-        source = (key.vantage, key.level)
+        source = (key.vantage, key.level)  # who counted, and whether single attempts or whole calls
         if not service or key.recused or key.at_node or source not in SOURCES:
             return None
         if _is_of_check(key):
@@ -171,6 +175,7 @@ class LedgerShares:
         return _Series(service, SOURCES.index(source))
 
     def _service_of(self, key: TotalKey) -> str:
+        """Return the current name of a key's service, which may have been renamed, or "" if the key has none."""
         return self._inventory.renames.name(service_of_key(key) or "")
 
     def _step(self, service: str, check: str | None = None) -> int:
@@ -182,7 +187,8 @@ class LedgerShares:
         if settings is None:
             return INTERVAL_SECONDS
         intervals = [each.interval_seconds for each in settings.checks.values() if check is None or each.id == check]
-        return ceil(min(intervals, default=1.0) / INTERVAL_SECONDS) * INTERVAL_SECONDS
+        shortest = min(intervals, default=1.0)  # the default is rounded up to one interval
+        return ceil(shortest / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
     # --- Totals by check: the estimated failures of checks ---
 
@@ -191,6 +197,7 @@ class LedgerShares:
 
         ``unexplained`` takes off the failures that recorded outages already account for.
         """
+        # Collect each check's keys, as indexes into ``totals.keys``. A key's ``endpoint`` is the name of its check.
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
             service = self._service_of(key)
@@ -198,6 +205,7 @@ class LedgerShares:
                 keys_by_check[service, key.endpoint or ""].append(number)
 
         # The rows are sorted by key once. Searching all of them for each check would take too long.
+        # The rows of key ``k`` then lie in ``sorted_rows`` from ``first_row_of_key[k]`` to ``first_row_of_key[k + 1]``.
         sorted_rows = np.argsort(totals.key, kind="stable")
         first_row_of_key = np.searchsorted(totals.key[sorted_rows], np.arange(len(totals.keys) + 1))
         for (service, check), keys in keys_by_check.items():
@@ -220,7 +228,8 @@ class LedgerShares:
             if share:
                 failures += [(at, share) for at in range(start, start + step, INTERVAL_SECONDS)]
         if failures:
-            self._counts(service, CHECKS).chunks.append(np.array(failures).T)
+            one_column_each = np.array(failures).T
+            self._counts(service, CHECKS).chunks.append(one_column_each)
 
 
 def _is_of_check(key: TotalKey) -> bool:

@@ -44,13 +44,16 @@ class IntervalShares:
         if not failures.size:
             return 0.0
         # The downtime in a span is the downtime up to its end, less the downtime up to its start.
-        return float(np.diff(_downtime_until(edges, failures)).sum())
+        downtime_until_edges = _downtime_until(edges, failures)
+        downtime_of_spans = np.diff(downtime_until_edges)
+        return float(downtime_of_spans.sum())
 
     def stretches(self, spans: Iterable[Span]) -> list[Stretch]:
         """Return the failed intervals as stretches, cut to the watched time within ``spans``."""
         stretches = []
         for since, until in intersect(spans, self.watched):
-            for start, share in self._touching(since, until).T.tolist():
+            starts_and_shares = self._touching(since, until).T.tolist()
+            for start, share in starts_and_shares:
                 stretches.append(Stretch(max(since, start), min(until, start + INTERVAL_SECONDS), share))
         return stretches
 
@@ -62,21 +65,26 @@ class IntervalShares:
         """
         failures = self.failures.copy()
         # Only an interval in which planned work begins or ends has both kinds of time.
-        mixed_intervals = np.ravel(planned) // INTERVAL_SECONDS * INTERVAL_SECONDS
-        for column in np.flatnonzero(np.isin(failures[START], mixed_intervals)):
+        planned_edges = np.ravel(planned)
+        mixed_interval_starts = planned_edges // INTERVAL_SECONDS * INTERVAL_SECONDS
+        mixed_columns = np.flatnonzero(np.isin(failures[START], mixed_interval_starts))
+        for column in mixed_columns:
             start, share = failures[:, column]
             seen = clip(self.watched, start, start + INTERVAL_SECONDS)
             unplanned_seconds = length(subtract(seen, planned))
             # The good seconds are all placed outside the maintenance. Any unplanned time beyond them has failed.
             good_seconds = (1.0 - share) * length(seen)
             failures[SHARE, column] = max(0.0, 1.0 - good_seconds / unplanned_seconds) if unplanned_seconds else 0.0
-        return IntervalShares(subtract(self.watched, planned), failures[:, failures[SHARE] > 0], self.is_estimate)
+        # Intervals wholly within the maintenance may stay, because failures count only in watched time.
+        remaining_failures = failures[:, failures[SHARE] > 0]
+        return IntervalShares(subtract(self.watched, planned), remaining_failures, self.is_estimate)
 
     def _touching(self, start: float, end: float) -> Failures:
         """Return the failed intervals that overlap the time from ``start`` to ``end``."""
         starts = self.failures[START]
-        first = starts.searchsorted(start - INTERVAL_SECONDS, "right")
-        return self.failures[:, first : starts.searchsorted(end)]
+        first = starts.searchsorted(start - INTERVAL_SECONDS, "right")  # the first interval that ends after ``start``
+        stop = starts.searchsorted(end)  # the first interval that begins at ``end`` or later
+        return self.failures[:, first:stop]
 
 
 def _downtime_until(times: Floats, failures: Failures) -> Floats:
@@ -84,7 +92,8 @@ def _downtime_until(times: Floats, failures: Failures) -> Floats:
     starts = failures[START]
     shares = failures[SHARE]
     # For each time, find the latest failed interval that has begun. Add up the downtime to the end of that interval,
-    # and then take off the part of the interval that lies after the time.
+    # and then take off the part of the interval that lies after the time. A time before all failed intervals is given
+    # the first one, which is then taken off in full.
     latest = np.maximum(np.searchsorted(starts, times, side="right") - 1, 0)
     with_whole_latest = np.cumsum(shares)[latest] * INTERVAL_SECONDS
     seconds_still_to_come = INTERVAL_SECONDS - np.clip(times - starts[latest], 0, INTERVAL_SECONDS)

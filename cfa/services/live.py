@@ -71,7 +71,8 @@ class LiveUptime:
 
     def book(self) -> UptimeBook:
         """Return the book of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
-        at = max(self._engine.now(), self._engine.evaluator.at)
+        evaluated_until = self._engine.evaluator.at
+        at = max(self._engine.now(), evaluated_until)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
         return UptimeBook(self._engine.config.inventory, record, at, self._exclusions, self._shares)
 
@@ -81,10 +82,12 @@ class LiveUptime:
         is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
         stored = () if is_in_memory else await self._store.run(self._store.outages, since)
         record = self._record(since, self._engine.now()).with_outages(stored)
+        # The engine goes on changing its outages and watched times, so the report gets copies.
         outages = {service: dict(by_id) for service, by_id in record.outages.items()}
         return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched))
 
     def _record(self, since: float, at: float) -> UptimeRecord:
+        """Return the engine's record from ``since`` on, with the maintenance windows that do not count for uptime."""
         windows = excluded_windows(self.maintenance.windows(since, at), self._engine.config.region)
         return UptimeRecord.of(self._engine.evaluator, since, windows)
 
@@ -97,7 +100,9 @@ class LiveUptime:
             self._refreshed_at = time.monotonic()
             self._task = asyncio.create_task(self._read_ledgers(self._ledgers))
         if self._task and not self._task.done():
-            await asyncio.wait({self._task}, timeout=self._refreshed_at + WAIT_SECONDS - time.monotonic())
+            # The wait counts from the start of the read, so a slow read does not delay every later request.
+            deadline = self._refreshed_at + WAIT_SECONDS
+            await asyncio.wait({self._task}, timeout=deadline - time.monotonic())
 
     async def close(self) -> None:
         """Cancel a read that is in progress."""
@@ -106,8 +111,12 @@ class LiveUptime:
             await asyncio.wait({self._task})
 
     async def _read_journal(self) -> None:
-        """Add the operators' latest actions to the maintenance log. ``applied`` is the number of the last one seen."""
-        if self.maintenance.applied != self._engine.evaluator.triage.applied:
+        """Add the operators' latest actions to the maintenance log.
+
+        Actions are numbered. The log and the engine each keep the number of the last one that they have ``applied``.
+        """
+        is_log_behind = self.maintenance.applied != self._engine.evaluator.triage.applied
+        if is_log_behind:
             journal = await self._store.run(self._store.actions_after, self.maintenance.applied)
             # Another request may have added some of these actions while this one waited for the database.
             self.maintenance.extend([each for each in journal if each.number > self.maintenance.applied])
@@ -127,8 +136,10 @@ class LiveUptime:
         """
         evaluator = self._engine.evaluator
         inventory = self._engine.config.inventory
+        # A service counts as having checks if it has some now, or if the engine has recorded some in the past.
         with_checks = {name for name, service in inventory.services.items() if service.checks}
         with_checks |= evaluator.checks.recorder.watched.services.keys()
+        # Requests are counted by "table", which names a service, a route, or a database table that is no service.
         with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
         basis = _Basis(self._exclusions, has_counted_services=bool(with_counters - with_checks))
         if basis == self._basis and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
@@ -144,15 +155,15 @@ class LiveUptime:
         elif with_checks:
             needed = book.unrecorded(start, end)
 
-        # The new counts are collected in this private book, so that a request that arrives meanwhile sees no half-read
-        # state.
+        # read_shares adds the new counts to ``book.shares``. No request sees this book, so none gets half-read counts.
         book.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
             await read_shares(book, ledgers, int(since), int(until))
         if self._shares is None:
             self._shares = LedgerShares(inventory)
-        # Drop the counts that are too old, and those that have just been read again.
-        self._shares.keep(start, max((until for _, until in already_read), default=start))
+        # Drop the counts that are too old, and those after ``final_until``, which have just been read again.
+        final_until = max((until for _, until in already_read), default=start)
+        self._shares.keep(start, final_until)
         self._shares.merge(book.shares)
 
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)

@@ -17,6 +17,7 @@ _STATUS = re.compile(r"error=(\d{3})")
 _RETRY_AFTER = re.compile(r'"retry_after":\s*(\d+(?:\.\d+)?)')
 """The seconds to wait before a retry, which Discord and Telegram state in the response body."""
 _NETWORK_ERROR = re.compile(r"certificate verify failed[\w :,-]*|(?<=\] )[A-Z][\w ]+|\w+ timed out|Connection aborted")
+"""The readable part of a network error: a bad certificate, the words after "[Errno 111] ", a timeout, or an abort."""
 
 
 def logged_status(warnings: Sequence[str]) -> int | None:
@@ -26,14 +27,19 @@ def logged_status(warnings: Sequence[str]) -> int | None:
 
 
 def failure_from_log(service: str, warnings: Sequence[str], details: Sequence[str], url: str) -> DeliveryFailed:
-    """Return the failure that a plugin's warnings and debug lines describe, without any part of the secret URL."""
+    """Return the failure that a plugin's warnings and debug lines describe, without any part of the secret URL.
+
+    ``details`` are the debug lines. :func:`describe` shortens a text to one line and removes the parts of ``url``.
+    """
     response = next((_response_text(line) for line in details if line.startswith("Response Details")), "")
     if status := logged_status(warnings):
-        delay = _RETRY_AFTER.search(response)
-        return refusal(status, describe(response, url), float(delay[1]) if delay else 0.0, service=service)
+        retry_after = _RETRY_AFTER.search(response)
+        wait_seconds = float(retry_after[1]) if retry_after else 0.0
+        return refusal(status, describe(response, url), wait_seconds, service=service)
     for line in details:
         if line.startswith("Socket Exception") and (error := _NETWORK_ERROR.search(line)):
             return DeliveryFailed(f"{service}: {describe(error[0].strip(), url)}")
+    # With neither an HTTP status nor a network error, the first warning and the response have to serve as the cause.
     first_warning = warnings[0] if warnings else ""
     cause = describe(f"{first_warning} {response}".strip(), url)
     return DeliveryFailed(f"{service}: {cause or 'not delivered'}")
@@ -49,6 +55,7 @@ def combined(failures: Mapping[int, DeliveryFailed], left: Mapping[str, tuple[st
     reasons = (
         f"{each} (receiver {number} of {count})" if count > 1 else str(each) for number, each in failures.items()
     )
+    # The retry is due as soon as any receiver allows it. If one receiver rejects for good, the failure is permanent.
     failure = DeliveryFailed(
         "; ".join(reasons),
         wait_seconds=min(each.wait_seconds for each in failures.values()),

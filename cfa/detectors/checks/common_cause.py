@@ -27,24 +27,30 @@ class CommonCause:
         self._inventory = inventory
         self._services = {alert.service for alert in alerts}
         self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
+        # An endpoint is the ``IP:port`` at which a probe failed.
         self._endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
         self._started_at = min(alert.started_at for alert in alerts)
 
     def is_related(self, alert: Alert) -> bool:
-        """Return whether an alert has the same start, the same address and port, or a dependency in either direction."""
+        """Return whether an alert seems to have the same cause as the failing ones.
+
+        It does if it began at the same time, fails at the same endpoint, or if either service needs the other.
+        """
         began_together = abs(alert.started_at - self._started_at) <= SAME_TIME_SECONDS
         shares_endpoint = not self._endpoints.isdisjoint(alert.counts.endpoints)
         is_needed = alert.service in self._needed
         return began_together or shares_endpoint or is_needed or self._is_follower(alert)
 
     def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float) -> bool:
-        """Return whether an alert may join the incident of the failing ones, which has ``paged`` already.
+        """Return whether an alert may join ``paged``, the incident of the failing ones, which has already paged.
+
+        ``last_healthy_at`` is when the alert's service was last seen to work.
 
         Somebody may have acknowledged that page in a pager, where updates then wake nobody. So an outage that began
         after the page needs a new incident.
         """
-        # A follower, which needs one of the failing services, may join at any time. Delivery still pages for it at a
-        # destination that was not paged for the needed service, and if it goes on failing after that has recovered.
+        # A follower, which needs one of the failing services, may join at any time. It still gets its own page at a
+        # destination that was not paged for the needed service, or if it goes on failing after that service recovers.
         if self._is_follower(alert):
             return True
         if not self.is_related(alert):
@@ -53,6 +59,7 @@ class CommonCause:
         paged_at = paged.incident.opened_at
         if last_healthy_at > paged_at:
             return False
+        # The first failed probe must come soon after the page, and no later than the first acknowledgement.
         acknowledgements = [status.acknowledged_at for status in paged.alerts if status.acknowledged_at]
         return alert.started_at <= min([paged_at + FIRST_PROBE_SECONDS, *acknowledgements])
 

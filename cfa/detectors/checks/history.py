@@ -15,6 +15,7 @@ DOWNTIME_WINDOW_SECONDS = 600.0
 SHORT_OUTAGE_SECONDS = 120.0
 SHORT_OUTAGE_MEMORY_SECONDS = 30 * 86_400.0
 KEPT_ANNOUNCED = 8
+"""How many *announced* outages are remembered. Every outage that is not a blip counts as announced."""
 
 
 class OutageHistory(msgspec.Struct, array_like=True):
@@ -25,7 +26,7 @@ class OutageHistory(msgspec.Struct, array_like=True):
     counted_from: Timestamp = NEVER
     """Downtime before this has been dealt with, by a page or by an operator."""
     short_outages: list[Timestamp] = []
-    """The ends of outages of under two minutes."""
+    """The ends of outages of under two minutes, oldest first."""
     recorded_until: Timestamp = NEVER
     """The end of the latest outage of any length. Other modules read it to avoid reporting the same outage twice."""
     announced: list[Span] = []
@@ -79,7 +80,8 @@ class OutageHistory(msgspec.Struct, array_like=True):
         # newer outages are kept, because they will reach that age later.
         old = [at for at in self.short_outages if at <= end - DOWNTIME_WINDOW_SECONDS]
         recent = self.short_outages[len(old) :]
-        self.short_outages = [*old[-1:], *recent, end]
+        latest_old = old[-1:]
+        self.short_outages = [*latest_old, *recent, end]
         return True
 
     def _stop_counting_spans_until(self, at: float) -> None:
@@ -112,7 +114,9 @@ class OutageHistory(msgspec.Struct, array_like=True):
         self.spans = [(start, end) for start, end in self.spans if not is_inside(start)]
         self.announced = [(start, end) for start, end in self.announced if not is_inside(start)]
         self.short_outages = [end for end in self.short_outages if not is_inside(end) and end not in false_ends]
-        real_until = max([since, *(end for _, end in self.announced)])
+        # Move back to ``since``, but not to before the end of a real outage that was announced.
+        real_ends = [end for _, end in self.announced]
+        real_until = max([since, *real_ends])
         self.counted_from = min(self.counted_from, real_until)
         self.recorded_until = min(self.recorded_until, real_until)
 

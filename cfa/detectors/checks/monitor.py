@@ -9,9 +9,9 @@ alert, each with its own rule:
 * :mod:`~cfa.detectors.checks.chronic`: single probes fail now and then, more often than the objective allows. Such a
   failure is held as ``isolated`` for a moment, and counts only if no outage follows it.
 
-A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. Besides its rule, an
-alert ends through an operator, the removal of its check, the retraction of its failures, or good results at the check's
-other addresses once its own has left DNS.
+A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. An alert is usually
+ended by its rule. It also ends if an operator resolves it, if its check is removed, if its failures prove to be false,
+or if its address has left DNS and the check works at the other addresses.
 """
 
 import msgspec
@@ -80,7 +80,10 @@ class ServiceMonitor:
         return ended
 
     def take_late_downtime(self) -> list[Alert]:
-        """Return the known outages that late results have shown more of since the last call. They need no message."""
+        """Return the past outages for which late results have revealed more downtime since the last call.
+
+        Their downtime is to be recorded, but they need no message.
+        """
         late = self.votes.late_downtime
         self.votes.late_downtime = []
         return late
@@ -103,8 +106,9 @@ class ServiceMonitor:
         if self.is_quiet:
             return
 
-        if recent := self._outage.recent_results.get(subject.location):
-            recent.add(second, successes=count)
+        # After a failure, the outage rule tallies the location's results, to notice when only some probes fail.
+        if tally := self._outage.recent_results.get(subject.location):
+            tally.add(second, successes=count)
         key = TargetKey.of(subject)
         for alert in self.alerts:
             # A chronic alert is about the whole service. The others are not diluted by its healthy checks.
@@ -114,17 +118,18 @@ class ServiceMonitor:
                 alert.counts.add_successes(count, host)
 
         self._follow_success(key, subject.location, host, second, now)
-        # A result at an address also shows that the DNS lookup works.
+        # A result at an address also shows that the DNS lookup works, which is the target with ``NO_ADDRESS``.
         if key.address != NO_ADDRESS:
             self._follow_success(TargetKey(key.check, NO_ADDRESS), subject.location, host, second, now)
 
     def _follow_success(self, key: TargetKey, location: str, host: str, second: float, now: float) -> None:
+        """Count a suspect's votes again after a success, and pass the success on to any late results being held."""
         suspect = self.votes.suspects.get(key)
         # Counting takes time. Without an outage, a success that only repeats its location's vote changes nothing.
         if suspect and (self._outage.alert or not suspect.is_up_with(location, second)):
             self._count_votes(key, now)
-        if late := self._outage.late:
-            late.add_success(key, location, host, second, self.results.timing(key.check))
+        if late_results := self._outage.late:
+            late_results.add_success(key, location, host, second, self.results.timing(key.check))
 
     def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
@@ -145,6 +150,8 @@ class ServiceMonitor:
             self._count_votes(failure.target, now)
             return
 
+        # A failure is late if it waited in a canary's queue of unsent results. From the first late one on, results are
+        # also collected in ``outage.late``, from which past outages are worked out once all locations have caught up.
         is_late = votes.was_spooled(subject.check, at, now)
         if is_late and outage.late is None:
             outage.late = LateResults()
@@ -153,7 +160,8 @@ class ServiceMonitor:
 
         # Canaries that were cut off send their stored results one after the other. To the rules that count failures
         # between successes, one outage would then look like many separate failures, so they get only live results.
-        is_live = votes.is_current(subject.check, at, now) and at >= votes.environment.attendance.watched_since
+        reports_resumed_at = votes.environment.attendance.watched_since
+        is_live = votes.is_current(subject.check, at, now) and at >= reports_resumed_at
         follows_success = effect == "starts_run"
         if is_live and follows_success and failure.is_planned and outage.alert is None:
             self._chronic.record_first_failure(votes, failure)
@@ -162,8 +170,10 @@ class ServiceMonitor:
             outage.check_partial_failure(votes, failure, target, now)
 
         if outage.alert:
+            # The failure that the chronic rule holds has been followed by an outage, so it was not isolated.
             self._chronic.isolated = None
         elif self._chronic.alert and follows_success:
+            # Add the time that this failure stands for to the chronic alert's estimated downtime.
             votes.sample(self._chronic.alert, [failure])
 
     # --- Time ---
@@ -175,7 +185,8 @@ class ServiceMonitor:
             self._forget_if_gone(key, now)
         for key in list(votes.suspects):
             self._count_votes(key, now)
-        self._follow_outage(self._outage.evaluate(votes, now))
+        ended_outages = self._outage.evaluate(votes, now)
+        self._follow_outage(ended_outages)
         self._ended += self._location.evaluate(votes, now)
         self._ended += self._chronic.evaluate(votes, now)
         votes.clear_suspects(keep=set(self._failing_targets()), now=now)
@@ -184,17 +195,24 @@ class ServiceMonitor:
         return [key for alert in self.alerts for key in alert.targets]
 
     def _count_votes(self, key: TargetKey, now: float) -> Target:
+        """Count the votes on a target, let the outage and location rules act on the result, and return the target."""
         target = self.votes.count(key, now)
-        self._follow_outage(self._outage.follow_target(self.votes, key, target, now))
+        ended_outages = self._outage.follow_target(self.votes, key, target, now)
+        self._follow_outage(ended_outages)
         self._location.follow_target(self.votes, key, target, now)
         return target
 
     def _follow_outage(self, ended: list[Alert]) -> None:
-        """Tell the chronic rule of outages. Their failures are not isolated, but a short one spends the budget."""
+        """Keep the ``ended`` outages for the detector, and tell the chronic rule of open and ended outages.
+
+        During an outage, no failure is isolated. An outage that ended without a page has still spent error budget, so
+        the chronic rule checks whether the budget is being spent too fast (the burn rate).
+        """
         if self._outage.alert:
             self._chronic.isolated = None
         for outage in ended:
             if not outage.has_fired:
+                # Burn rates concern the whole service. The first target only gives a chronic alert a target to name.
                 self._chronic.apply_burn_rates(self.votes, outage.targets[0])
         self._ended += ended
 
@@ -206,7 +224,7 @@ class ServiceMonitor:
             self._forget_if_gone(key, now)
 
     def _forget_if_gone(self, key: TargetKey, now: float) -> None:
-        """Forget a target that was removed, or whose address has retired, and end the alerts that had no other."""
+        """Forget a target whose check was removed or whose address is out of use. End alerts left without a target."""
         target = self.results.get(key)
         if target is None:
             return
@@ -233,6 +251,7 @@ class ServiceMonitor:
         alert.close(reason, now)
         self._remove(alert)
         if alert.kind != "chronic" and self._outage.alert is None:
+            # The downtime so far has been dealt with, and must not count towards the next page.
             self.votes.history.restart(now)
         self._ended.append(alert)
 
@@ -247,16 +266,17 @@ class ServiceMonitor:
             self._remove(alert)
         had_false_failures = bool(false_alerts)
         for _, target in self.results.targets():
-            if target.retract(cut_off):
+            has_taken_back_failures = target.retract(cut_off)
+            if has_taken_back_failures:
                 had_false_failures = True
         if not had_false_failures:
             return []
 
-        locations = self.votes.forget_failures(cut_off)
-        for location in locations:
+        cut_off_locations = self.votes.forget_failures(cut_off)
+        for location in cut_off_locations:
             self._outage.recent_results.pop(location, None)
         if self._outage.late:
-            self._outage.late.retract(locations, cut_off)
+            self._outage.late.retract(cut_off_locations, cut_off)
         self._chronic.isolated = None
         return false_alerts
 

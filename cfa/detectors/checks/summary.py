@@ -41,7 +41,8 @@ def typical_failure(alerts: Sequence[Alert]) -> FailureExample | None:
     examples = examples_of(alerts)
     failing_checks = _failing_checks(alerts)
     of_failing_checks = [example for example in examples if example.endpoint in failing_checks]
-    for reason in total_counts(alert.counts.reasons for alert in alerts):
+    most_frequent_first = total_counts(alert.counts.reasons for alert in alerts)
+    for reason in most_frequent_first:
         if example := example_of(reason, of_failing_checks or examples):
             return example
     return None
@@ -56,16 +57,18 @@ def how_it_fails(alerts: Sequence[Alert]) -> str:
     typical = typical_failure(alerts)
     if typical is None:
         return ""
-    response = failure_phrase(typical.reason, [typical])
+    response = failure_phrase(typical.reason, [typical])  # such as "HTTP 500"
+    on_which_request = on_request([typical])  # such as " on POST /orders"
     examples = examples_of(alerts)
     failing_checks = _failing_checks(alerts)
     fail_alike = {example.endpoint for example in examples if failure_phrase(example.reason, [example]) == response}
     fail_otherwise = failing_checks - fail_alike
+    # Only a few examples are kept. A check without one is not known to fail differently.
     if any(example.endpoint in fail_otherwise for example in examples):
-        return f"{response}{on_request([typical])}, among other failures"
+        return f"{response}{on_which_request}, among other failures"
     if len(failing_checks) > 1:
         return f"{response} on {len(failing_checks)} checks"
-    return response + on_request([typical])
+    return response + on_which_request
 
 
 def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
@@ -78,6 +81,8 @@ def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]
     ``cause`` is the alert of a service that the other failing services need, such as their database. If there is a
     cause, it is also the first of ``alerts``. ``scope`` says where the incident is, such as ``{"zone": "eu-1a"}``.
     """
+    # An alert has a location only if that one location cannot reach the service. Such alerts are grouped by location,
+    # so the first speaks for all.
     if location := alerts[0].location:
         return f"{location} cannot reach {_names(alerts)}: {how_it_fails(alerts)}"
     if cause is not None:
@@ -114,7 +119,8 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
     """
     everything = [*subjects, *recovered]
     started_at = min(alert.started_at for alert in everything)
-    if subjects[0].ended_at is None:
+    is_open = subjects[0].ended_at is None  # the subjects are either all open or all ended
+    if is_open:
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(started_at)}"]
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"

@@ -32,7 +32,7 @@ class Target(msgspec.Struct, array_like=True):
     check_successes: int = 0
     """The check's count of successes, at any address, when this target had its latest result.
 
-    :mod:`cfa.detectors.checks.results` sets it, and uses it to notice an address that is no longer probed.
+    :mod:`cfa.detectors.checks.results` sets it. If the check's count runs far ahead, this address is no longer probed.
     """
     is_confirmed_up: bool = False
     """True if enough locations have a second good result, so that an alert may resolve."""
@@ -84,6 +84,7 @@ class Target(msgspec.Struct, array_like=True):
         """
         has_retracted = False
         for location_vote in self.votes.values():
+            # A location with several canary hosts also keeps a separate vote for each of them.
             own_votes_of_hosts = (location_vote.hosts or {}).values()
             for vote in (location_vote, *own_votes_of_hosts):
                 if cut_off.covers(vote.host, vote.failing_since):
@@ -118,7 +119,7 @@ class Target(msgspec.Struct, array_like=True):
         self.voters = len(votes)
         self.up_since = None
         self.is_confirmed_up = False
-        self.is_outvoted = len(up) >= needed_up
+        self.is_outvoted = len(up) >= needed_up  # the locations that reach the target outvote any that fail
         if self.is_outvoted:
             self.outvoted_until = nth_latest((vote.good_at for vote in up.values()), needed_up)
 
@@ -126,6 +127,7 @@ class Target(msgspec.Struct, array_like=True):
             self._count_down(down, needed_down, quorum)
         elif len(up) >= needed_up and (not self.is_down or self._can_end_outage(up.values())):
             self._count_up(up, needed_up)
+            # A location confirms its recovery with a second good result, some seconds after the first.
             confirmed = [vote for name, vote in up.items() if vote.is_confirmed_up(timing, at, name, attendance)]
             self.is_confirmed_up = len(confirmed) >= needed_up and self._can_end_outage(confirmed)
 
@@ -134,6 +136,7 @@ class Target(msgspec.Struct, array_like=True):
 
         A single failure from each location is not enough, because it covers no length of time.
         """
+        # From ``start`` to ``end``, at least ``needed`` of the locations' runs of failures overlap.
         start = nth_earliest((vote.failing_since for vote in down), needed)
         end = nth_latest((vote.failed_at for vote in down), needed)
         if end <= start:
@@ -153,7 +156,8 @@ class Target(msgspec.Struct, array_like=True):
         # Other locations may have reached the target during this outage, and then stopped reporting. If the failing
         # locations would be no quorum with those votes included, the outage adds no downtime.
         reaching = [vote for vote in self.votes.values() if vote.is_up and vote.good_at > self.down_from]
-        if len(down) < locations_needed(len(down) + len(reaching), quorum):
+        needed_with_reaching = locations_needed(len(down) + len(reaching), quorum)
+        if len(down) < needed_with_reaching:
             self.is_outvoted = True
             self.outvoted_until = self.down_until
 
@@ -161,7 +165,7 @@ class Target(msgspec.Struct, array_like=True):
         """Mark the target as up, and set ``up_since``.
 
         That is the time by which ``needed`` locations were up, but no earlier than the first recovery of a location
-        that saw the outage.
+        that saw the outage. Locations that never failed have been up all along, and would date the recovery too early.
         """
         enough_up_since = nth_earliest((vote.up_since for vote in up.values()), needed)
         recoveries = [vote.up_since for vote in up.values() if self._saw_outage(vote)]

@@ -45,7 +45,7 @@ class Environment:
     removed: Mapping[str, float] = field(default_factory=dict)
     """When each check was removed from the configuration. The key is ``endpoint=`` followed by the check's name."""
     burn_severity: Callable[[str], Severity | None] = lambda _: None
-    """Return the severity of the optional burn-rate rules that a service meets. The rule for chronic alerts asks."""
+    """Return a severity if the named service spends its error budget too fast, by the optional burn-rate rules."""
     owners: Mapping[str, str] = field(default_factory=dict)
     """The service of each configured check."""
     locations: Collection[str] = ()
@@ -100,15 +100,13 @@ class ServiceVotes:
 
     def page_after(self, at: float) -> float:
         """Return the downtime in seconds after which the service pages now."""
-        seconds, _ = page_after(self.service, had_short_outage=self.history.had_short_outage(at))
+        seconds, _reason = page_after(self.service, had_short_outage=self.history.had_short_outage(at))
         return seconds
 
     def record_failure(self, subject: Subject, failure: Failure) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""
-        example = failure.example
-        effect = self.results.record_failure(
-            subject, example.host, example.at, self.environment.attendance.is_host_living
-        )
+        probe = failure.example
+        effect = self.results.record_failure(subject, probe.host, probe.at, self.environment.attendance.is_host_living)
         self.results.record_duration(subject.check, failure.seconds)
         self.suspects |= self.targets([failure.target])
         self.recent_failures = [*self.recent_failures, failure][-KEPT_RECENT_FAILURES:]
@@ -131,9 +129,10 @@ class ServiceVotes:
 
         Later results from other locations may have overtaken such a result.
         """
-        # ``watched_since`` is the end of the latest time in which no canary's reports arrived at all.
         is_delayed = now - started_at > self.results.timing(check).timeout_seconds + GRACE_SECONDS
-        return is_delayed or started_at < self.environment.attendance.watched_since
+        # The end of the latest time in which no canary's reports arrived at all.
+        reports_resumed_at = self.environment.attendance.watched_since
+        return is_delayed or started_at < reports_resumed_at
 
     def is_down_now(self, check: str, target: Target, now: float) -> bool:
         """Return whether a target that was counted as down is still down now. Nobody is paged for a past outage.
@@ -147,10 +146,11 @@ class ServiceVotes:
         attendance = self.environment.attendance
         failing = {name: vote for name, vote in target.votes.items() if vote.is_down and attendance.is_living(name)}
         failed_at = max((vote.failed_at for vote in failing.values()), default=NEVER)
-        # ``down_until`` is the latest time at which a quorum of locations failed. A failure more than an interval after
-        # that lacks the other locations' agreement, so it does not show that the outage goes on.
-        if failed_at - target.down_until > timing.interval_seconds:
-            failed_at = target.down_until
+        # A failure that comes more than an interval after enough locations (a quorum) last failed together lacks their
+        # agreement, so it does not show that the outage goes on.
+        quorum_failed_at = target.down_until
+        if failed_at - quorum_failed_at > timing.interval_seconds:
+            failed_at = quorum_failed_at
         if self.is_current(check, failed_at, now):
             return True
         is_next_result_due = now - failed_at > timing.overdue_seconds
@@ -178,6 +178,7 @@ class ServiceVotes:
         if key in alert.targets:
             return
         target = self.results.get(key)
+        # The alert's downtime is recorded under the check, address and zone that all of its targets have in common.
         alert.downtime.widen_scope(key.check, key.address, target.zone if target else None)
         self.set_targets(alert, [*alert.targets, key])
 
@@ -196,6 +197,7 @@ class ServiceVotes:
             check = self.service.checks.get(failure.target.check, UNLISTED_CHECK)
             seconds = min(check.interval_seconds, max_seconds) / check.address_count
             quorum = locations_needed(target.voters, self.service.quorum)
+            # These seconds become downtime only as far as ``quorum`` locations have seen as much.
             alert.downtime.sample(failure.target.check, failure.location, failure.example.at, seconds, quorum)
 
     def set_targets(self, alert: Alert, keys: list[TargetKey]) -> None:
@@ -233,7 +235,8 @@ class ServiceVotes:
         cleared = [key for key, target in self.suspects.items() if key not in keep and not _is_suspect(target, now)]
         for key in cleared:
             del self.suspects[key]
-        # A slow failure lengthens the timeout assumed for its check. Undo that once the check has no suspect left.
+        # A slow failure lengthens the timeout assumed for its check. Once the check has no suspect left, a duration of
+        # zero restores the configured timeout.
         for check in {key.check for key in cleared}:
             if all(key.check != check for key in self.suspects):
                 self.results.record_duration(check, 0.0)
@@ -255,15 +258,17 @@ class ServiceVotes:
         """
         # Usually the probes stop with the removal, and only the results that were on their way still arrive.
         removed_at = self.environment.removed_at(check)
-        if removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS <= now:
-            return removed_at + IN_FLIGHT_SECONDS
+        if removed_at is not None:
+            last_arrival_at = removed_at + IN_FLIGHT_SECONDS
+            if last_at < last_arrival_at <= now:
+                return last_arrival_at
         # A canary with an older configuration may go on probing the check. The check then counts as gone only once its
         # latest result is too old to say anything.
         owner = self.environment.owners.get(check, self.service.name)
         has_left = removed_at is not None or owner != self.service.name
-        unknown_from = last_at + self.results.timing(check).unknown_seconds
-        if has_left and now > unknown_from:
-            return unknown_from
+        too_old_from = last_at + self.results.timing(check).unknown_seconds
+        if has_left and now > too_old_from:
+            return too_old_from
         return None
 
     def drop(self, key: TargetKey) -> None:
@@ -288,10 +293,13 @@ class ServiceVotes:
 
 
 def _is_suspect(target: Target, now: float) -> bool:
-    """Return whether a target is down, or still has voters and a canary host that fails or has only just failed."""
+    """Return whether a target is down, or one of the canary hosts that probe it fails or has only just failed.
+
+    A target that is not down is no suspect once no location has a recent result for it.
+    """
     if target.is_down:
         return True
     if target.voters == 0:
         return False
-    hosts = (host for vote in target.votes.values() for host in vote.host_votes)
-    return any(host.is_down or now - host.failed_at < RECOVERY_SECONDS for host in hosts)
+    host_votes = (host_vote for vote in target.votes.values() for host_vote in vote.host_votes)
+    return any(vote.is_down or now - vote.failed_at < RECOVERY_SECONDS for vote in host_votes)
