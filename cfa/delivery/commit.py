@@ -65,7 +65,8 @@ class Committer:
     async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> int:
         """Commit events together with the state from ``build_state``, and return the number of new notifications.
 
-        ``build_state`` returns whatever else the caller wants saved in the same transaction, such as a snapshot.
+        ``build_state`` returns whatever else the caller wants saved in the same transaction, such as a snapshot. The
+        default returns an empty ``Commit``.
         """
         async with self._lock:
             return await self._commit(events, build_state)
@@ -73,6 +74,7 @@ class Committer:
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
         """Commit the events that ``decide`` derives from the open incidents, plus those closed after ``since``."""
         async with self._lock:
+            # ``run`` runs a query on the store's thread. ``poll`` does too, but reuses the result if nothing changed.
             if since is None:
                 incidents = await self._store.poll(self._store.open_incidents)
             else:
@@ -80,7 +82,7 @@ class Committer:
             events = decide(incidents)
             if not events:
                 return 0
-            return await self._commit(events, Commit)
+            return await self._commit(events, build_state=Commit)
 
     async def commit_due(self, overdue: Sequence[Notification]) -> None:
         """Commit the reminders and escalations that have become due, and the fallbacks for ``overdue`` notifications.
@@ -89,7 +91,9 @@ class Committer:
         """
         async with self._lock:
             await self._recall(notification.incident.id for notification in overdue)
-            due = self.planner.plan_due(self._clock(), self._now(), overdue)
+            time_of_day = self._clock()
+            time_for_waits = self._now()
+            due = self.planner.plan_due(time_of_day, time_for_waits, overdue)
             if due:
                 await self._write(Commit(notifications=tuple(due)))
 
@@ -109,10 +113,9 @@ class Committer:
         notifications: list[Notification] = []
         for event in events:
             notifications += self._plan(event)
-        changed = tuple((event.at, event.incident) for event in events)
-        return await self._write(
-            replace(state, incidents=state.incidents + changed, notifications=tuple(notifications))
-        )
+        changed_incidents = tuple((event.at, event.incident) for event in events)
+        commit = replace(state, incidents=state.incidents + changed_incidents, notifications=tuple(notifications))
+        return await self._write(commit)
 
     def _plan(self, event: IncidentEvent) -> Sequence[Notification]:
         """Return the notifications for an event. An exception is reported, and does not affect other incidents.
@@ -153,6 +156,8 @@ class Committer:
             incident = await store.run(store.incident, incident_id)
             if incident is None:
                 continue  # it is new
+            # ``sent`` is each destination's latest notification. ``counts`` lets the planner continue their numbering.
+            # The keys of ``aliases`` are the names of all configured destinations.
             sent = await store.run(store.latest_notifications, incident_id, list(self.planner.routes.aliases))
             counts = await store.run(store.notification_counts, incident_id)
             try:
@@ -183,6 +188,7 @@ class Committer:
         return new_count
 
     async def _write_until_stored(self, commit: Commit) -> int:
+        """Write a commit, retrying while the database is unavailable, and return the number of new notifications."""
         while True:
             try:
                 new_count = await self._store.run(self._store.apply, commit, self._clock())

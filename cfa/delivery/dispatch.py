@@ -72,7 +72,8 @@ class DeliveryMonitor:
         aliases = self.committer.planner.routes.aliases
         paging = {aliases[name] for name, settings in self._configured.items() if settings.pages_someone}
         if not paging:
-            return self._store.is_in_memory and self._outbox.names == (LOG,)
+            is_disk_failing = self._store.is_in_memory
+            return is_disk_failing and self._outbox.names == (LOG,)
         broken = {destination.name for destination in self.view.destinations if destination.broken}
         return paging <= broken
 
@@ -91,6 +92,7 @@ class DeliveryMonitor:
 
     async def poll(self) -> None:
         """Plan the notifications that are due, and check the destinations."""
+        # ``store.poll`` runs a query, or returns its previous result if nothing has been written since.
         pending_counts = await self._store.poll(self._store.pending_counts)
         waiting = {name: await self._outbox.waiting(name) for name in self._configured if name in pending_counts}
 
@@ -117,6 +119,7 @@ class DeliveryMonitor:
         These are pages, and updates that take the place of a service's own page (``announces``).
         """
         routes = self.committer.planner.routes
+        # These are the settings of the destination itself, or None if it has no fallback.
         settings = routes.fallbacks.get(routes.aliases[name])
         # A page that only waits for grouping or the rate limit is not stuck.
         has_failed = any(pending.attempts for pending in waiting)
@@ -135,6 +138,7 @@ class DeliveryMonitor:
         return overdue
 
     def _is_rejected(self, pending: PendingNotification, settings: Destination) -> bool:
+        """Return whether the destination has failed to accept a notification too often, or has refused it for good."""
         return (
             pending.attempts >= settings.fallback_after_attempts or pending.number in self._outbox.permanently_rejected
         )
@@ -149,14 +153,17 @@ class DeliveryMonitor:
         """
         store = self._store
         unhealthy = broken_destinations(failing, self._configured, now)
-        if store.is_in_memory:
+        if store.is_in_memory:  # the store works in memory while the disk fails
             self._disk_failed_at = now
-        # The store works in memory while the disk fails. A full disk breaks the log destination too, until the log's
-        # next retry. The disk has an incident of its own, so the log is not reported as broken during that time.
-        if now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS:
+        # A failing disk breaks the log destination too, but has an incident of its own. So the log is not reported as
+        # broken until the disk has worked for long enough that the log has been retried.
+        has_disk_failed_recently = now - self._disk_failed_at < 2 * MAX_BACKOFF_SECONDS
+        if has_disk_failed_recently:
             unhealthy.pop(LOG, None)
-        look_back = now - RESOLVED_SECONDS if unhealthy else None
-        await self.committer.decide(partial(self._evaluate_destinations, unhealthy, now), since=look_back)
+        # ``decide`` passes the open incidents, and those closed since the given time, to the function, and commits the
+        # events that it returns. Closed incidents matter only if a destination is broken.
+        closed_since = now - RESOLVED_SECONDS if unhealthy else None
+        await self.committer.decide(partial(self._evaluate_destinations, unhealthy, now), since=closed_since)
         await self._refresh_time_to_page(now)
         self._refresh_view(failing, unhealthy, pending, now)
 
@@ -193,5 +200,6 @@ class DeliveryMonitor:
     def _evaluate_destinations(
         self, unhealthy: dict[str, DeliveryBacklog], now: float, incidents: list[Incident]
     ) -> list[IncidentEvent]:
+        """Return the events that open or close incidents about broken destinations."""
         resolved = resolved_by_hand(incidents)
         return evaluate(unhealthy, self._configured, self._outbox.delivered_at, incidents, now, resolved=resolved)

@@ -12,6 +12,7 @@ from cfa.statistics.metric_families import counter, gauge, quantiles
 from fivenines_core.wire.api_monitoring import TimeToPageSummary
 
 ACTIVE = ("cfa_active", "1 while this alarm engine is the active one and sends notifications")
+"""The name and help text of a metric that the members of an active/standby pair export too."""
 
 
 class DeliveryMetrics(Collector):
@@ -33,11 +34,11 @@ class DeliveryMetrics(Collector):
         """Yield the delivery metrics. The 30-day statistics come from the database, so they survive a restart."""
         yield self._time_to_page()
         stats = self._monitor.view.time_to_page or TimeToPageSummary()
-        month = {"0.5": stats.p50_seconds, "0.95": stats.p95_seconds, "1": stats.most_seconds}
+        seconds_by_quantile = {"0.5": stats.p50_seconds, "0.95": stats.p95_seconds, "1": stats.most_seconds}
         yield quantiles(
             "cfa_time_to_page_month_seconds",
             "Time from first failure to first delivered page, over 30 days",
-            month,
+            seconds_by_quantile,
             "quantile",
         )
         rows = self._monitor.view.destinations
@@ -45,10 +46,11 @@ class DeliveryMetrics(Collector):
         waits = {row.name: row.page_waits_seconds for row in rows}
         yield gauge("cfa_destination_broken", "1 while a destination fails to accept pages", broken, "destination")
         yield gauge("cfa_page_waits_seconds", "Age of the oldest page whose delivery failed", waits, "destination")
+        extra_notifications_by_origin = self._monitor.committer.added
         yield counter(
             "cfa_second_route_notices",
             "Extra notifications, such as fallbacks and escalations",
-            self._monitor.committer.added,
+            extra_notifications_by_origin,
             "origin",
         )
         if (heartbeat := self._heartbeat) is not None:
@@ -64,6 +66,6 @@ class DeliveryMetrics(Collector):
             "Time from the first failure until a destination accepted the page",
             labels=("destination",),
         )
-        for name, (buckets, total) in self._outbox.time_to_page.histograms().items():
-            family.add_metric([name], buckets, total)
+        for name, (buckets, sum_of_seconds) in self._outbox.time_to_page.histograms().items():
+            family.add_metric([name], buckets, sum_of_seconds)
         return family

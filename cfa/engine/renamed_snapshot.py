@@ -35,8 +35,10 @@ def rename_services(state: State, stored_types: Mapping[str, Any], renames: Rena
     if not renames:
         return state
     if takeovers := _takeovers(state, renames):
-        for name in state.keys() & stored_types.keys():
-            state[name] = with_current_names(state[name], stored_types[name], takeovers)
+        # ``with_current_names`` uses a part's type to find the names of services in it.
+        for part in state.keys() & stored_types.keys():
+            state[part] = with_current_names(state[part], stored_types[part], takeovers)
+    # The rest moves to the current name with or without a takeover.
     state["desk"]["mutes"] = with_current_names(state["desk"]["mutes"], list[Mute], renames)
     _merge_watched_time(state, renames)
     _rename_paths(state["cube"]["paths"], renames)
@@ -47,19 +49,22 @@ def rename_services(state: State, stored_types: Mapping[str, Any], renames: Rena
 
 def _takeovers(state: State, renames: Renames) -> Renames:
     """Return the renames whose former name the detectors know, and whose current name they do not."""
+    # There are three detectors: for checks, for scheduled jobs, and for request counters.
     known: set[str | None] = {*state["checks"].get("monitors", ()), *state["jobs"].get("jobs", ())}
     if "counters" in state:
         known |= {service_of(table) for table in state["counters"]["fleet"]["tables"]}
     # A scope under a new name does not prove that the name was monitored: an earlier start of the engine may have moved
     # the former name's counts there. So new names are left out.
     with_probes = {values[0] for kind, values in state["cube"]["nodes"] if kind == "service"}
-    known |= with_probes - set(renames.current.values())
-    # Of several former names, only one can hand its alerts over.
+    new_names = set(renames.current.values())
+    known |= with_probes - new_names
+    # Of several former names, only one can hand its alerts over. Inverting the map keeps the last of them.
     predecessors = {current: former for former, current in renames.current.items() if former in known}
     return Renames({former: current for current, former in predecessors.items() if current not in known})
 
 
 def _merge_watched_time(state: State, renames: Renames) -> None:
+    """Move the periods in which each former name was watched to the current name, and merge those that overlap."""
     watched = state["checks"].get("watched", {}).get("services", {})
     for former in watched.keys() & renames.current.keys():
         current = renames.name(former)
@@ -94,13 +99,14 @@ def _rename_scopes(nodes: list[list[Any]], renames: Renames) -> dict[int, int]:
         name_position = _NAME_POSITIONS.get(kind)
         if name_position is None:
             continue
-        # A database table may happen to have a service's former name.
-        if kind in ("table", "partition") and not service_of(values[name_position]):
+        # A database table keeps its name, even if that happens to be a service's former name.
+        is_database_table = kind in ("table", "partition") and not service_of(values[name_position])
+        if is_database_table:
             continue
         renamed = list(values)
         renamed[name_position] = renames.name(values[name_position])
         successor = positions.setdefault((kind, *renamed), index)
-        if successor == index:
+        if successor == index:  # no other scope has the new name
             nodes[index] = [kind, renamed]
         else:
             successors[index] = successor

@@ -53,9 +53,11 @@ class AlarmState(StrEnum):
 class AlarmSignal(StrEnum):
     """A detector's input to the state machine.
 
-    PAGE, TICKET and WATCH report a problem of that severity, and the _AGAIN forms report its return soon after closing. FOLD
-    means that a broader incident has absorbed it, NEWS that its details changed, and CLEAR that it is over. BLIND means
-    that data stopped arriving, and SIGHTED that it resumed.
+    * PAGE, TICKET and WATCH report a problem of that severity.
+    * PAGE_AGAIN and TICKET_AGAIN report that the problem is back soon after its incident closed.
+    * FOLD means that a broader incident has absorbed this one.
+    * NEWS means that the details have changed, and CLEAR that the problem is over.
+    * BLIND means that data has stopped arriving, and SIGHTED that it has resumed.
     """
 
     PAGE = "page"
@@ -103,7 +105,7 @@ SEVERITIES: MappingProxyType[AlarmSignal, Severity] = MappingProxyType(
         AlarmSignal.TICKET_AGAIN: "ticket",
     }
 )
-"""The severity that each signal raises an incident to; severity never decreases."""
+"""The severity to which each signal raises an incident. Any other signal stands for ``watch``, the lowest severity."""
 
 
 def transition(state: AlarmState, signal: AlarmSignal, *, paged: bool) -> Transition:
@@ -157,7 +159,7 @@ def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> st
     be confused with another (``shop.orders``, ``shop-orders``).
     """
     stamp = dt.datetime.fromtimestamp(opened_at, tz=dt.UTC).strftime("%Y%m%d-%H%M%S")
-    parts = [part for item in scope.items() for part in item]
+    parts = [word for name, value in scope.items() for word in (name, value)]
     if key:
         parts.append(key)
     slug = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
@@ -172,8 +174,8 @@ def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> st
 class Detection:
     """A detector's report: a signal, its reason, its time and the incident's details (None keeps the old ones).
 
-    ``key`` identifies the detector and ends a new incident's id, because several detectors may report the same scope at
-    the same time.
+    ``key`` is appended to a new incident's id. It keeps the ids apart if several detectors report the same scope in the
+    same second.
     """
 
     signal: AlarmSignal
@@ -215,7 +217,11 @@ def append_event(
 def apply_detection(
     old: Incident | None, state: AlarmState, detection: Detection, *, by: str | None = None
 ) -> tuple[AlarmState, list[IncidentEvent]]:
-    """Return the next state and the events for a detection; the last event holds the resulting incident."""
+    """Return the next state and the events for a detection; the last event holds the resulting incident.
+
+    ``old`` is the incident so far, or None if the detection opens a new one. ``by`` names who caused the events, if a
+    person did.
+    """
     has_paged = old is not None and old.paged_at is not None
     after = transition(state, detection.signal, paged=has_paged)
     if not after.events:
@@ -227,6 +233,7 @@ def apply_detection(
         incident = with_details(old, detection.details, SEVERITIES.get(detection.signal, "watch"))
     else:
         incident = old
+    # An incident that pages gives the reason for that page, rather than the reason for which it opened.
     if "paged" in after.events:
         incident = replace(incident, reason=detection.reason)
     events: list[IncidentEvent] = []
@@ -252,6 +259,7 @@ def internal_problem_details(
     scope: dict[str, str], since: float, summary: str, error: str | None = None
 ) -> IncidentDetails:
     """Return the details for an incident about a problem in the alarm engine itself. Its example holds the ``error``."""
+    # The scope's first value names what has the problem.
     subject = next(iter(scope.values()))
     examples = (warning_example(since, "internal_error", subject, error),) if error else ()
     return IncidentDetails(
@@ -280,14 +288,16 @@ def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
     the error budget (the allowed downtime) counts as spent.
     """
     lasted = duration(cut_off.until - cut_off.since)
+    # Each part is one affected service. Its failure ends with the cut-off, but never before its own start.
+    recovered_parts = tuple(
+        replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
+        for part in incident.affected
+    )
     return replace(
         incident,
         summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
         evidence=replace(incident.evidence, budget_burned=0.0),
-        affected=tuple(
-            replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
-            for part in incident.affected
-        ),
+        affected=recovered_parts,
     )
 
 
@@ -313,6 +323,6 @@ def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incide
         closed_reason=None,
         recovery=None,
         folded_into=None,
-        severity="watch",
+        severity="watch",  # the lowest, from which the new episode's signal raises it
         earlier=(*old.earlier, episode),
     )

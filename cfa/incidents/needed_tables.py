@@ -49,6 +49,7 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
     """
     if service := incident.service_of(alert):
         return {service}
+    # A scope with an observer points at the canaries, the machines that send the probes, rather than at a service.
     is_about_canaries = "observer" in incident.scope or "observer_zone" in incident.scope
     if incident.category != "availability" or is_about_canaries:
         return set()
@@ -71,19 +72,22 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
 
     seconds_later = incident.failing_since(part) - cause.first_failure_at
     if seconds_later < -SAME_TIME_SECONDS:
-        return False
-    if seconds_later <= SAME_TIME_SECONDS + _probe_interval(part, inventory):
+        return False  # the service failed before the tables did
+    began_together = seconds_later <= SAME_TIME_SECONDS + _probe_interval(part, inventory)
+    if began_together:
         return True
 
     # The service began to fail well after the cause, so the two failure ratios are compared. That needs the fraction of
     # all the database's requests that fail, which is known from probes but not from request counters.
     if cause.source is Source.COUNTERS:
         return False
+    # A service without counts of its own is taken to fail completely.
     own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
-    share_of_store = 1.0 if is_of_whole_service else cause.blast_radius.share_of_operations
-    # ``evidence.share`` is the failure ratio within the cause's scope, and ``share_of_store`` is the fraction of the
-    # database's requests that lie in that scope.
-    return own_ratio < MAX_RATIO_FACTOR * cause.evidence.share * share_of_store
+    # For example, if half of the requests fail in a zone that gets a third of them, a sixth of all requests fail. The
+    # service's own ratio may be higher by ``MAX_RATIO_FACTOR``, because traffic is not spread evenly.
+    failure_ratio_in_scope = cause.evidence.share
+    share_of_requests_in_scope = 1.0 if is_of_whole_service else cause.blast_radius.share_of_operations
+    return own_ratio < MAX_RATIO_FACTOR * failure_ratio_in_scope * share_of_requests_in_scope
 
 
 def _probe_interval(part: AffectedService | None, inventory: Inventory) -> float:

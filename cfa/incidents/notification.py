@@ -66,11 +66,11 @@ class Reported(msgspec.Struct, frozen=True):
     at: float
     """When delivery decided to send the page or ticket. Escalations and reminders count from then."""
     pages: int = 0
-    """The alert's count of pages as last reported. If the alert's count is now higher, another page is owed."""
+    """How many pages the alert had called for when it was last reported. If it has more now, another page is owed."""
     changes: int = 0
-    """The alert's count of changes as last reported. If the alert's count is now higher, an update is owed."""
+    """How often the alert had changed when it was last reported. If it has changed since, an update is owed."""
     failing_at: str = msgspec.field(default="", name="extent")
-    """The checks, zone and address that were reported as failing."""
+    """The checks, zone and address that were reported as failing. The field is stored under the name ``extent``."""
     woken_for: int | None = None
     """The failure for which a pager last woke somebody, so that it does not wake them twice for the same one.
 
@@ -135,7 +135,7 @@ class Notification:
     reached. ``follow`` marks a later message to a destination that was brought in for one of those two reasons.
     """
     remark: str = ""
-    """The origin, as a sentence for the reader."""
+    """A sentence that explains the ``origin`` to the recipient."""
     announces: tuple[str, ...] = ()
     """The services whose alerts this message announces, either as a page or as an update sent in place of a page."""
     services: tuple[str, ...] = ()

@@ -77,13 +77,14 @@ class Mute:
     exclusion: int | None = None
     """The id of the exclusion in the collector's database, which takes the window's probes out of the counts too."""
     expired_at: Timestamp | None = None
+    """When it was ended early, if it was."""
     expired_by: str | None = None
     repeat: Repeat | None = None
     """If set, the start and end are those of the first window. It recurs at that local time until the mute is ended."""
     time_zone: str | None = None
     public_message: str = ""
     needs: dict[str, list[str]] = field(default_factory=dict)
-    """For an excluded window: each service that depends on the maintained ones, with those that it needs.
+    """For a window with ``exclude``: maps each dependent service to the services under maintenance that it needs.
 
     ``{"shop": ["db"]}`` says that shop's downtime is excluded too while db is down. This is copied from the
     configuration when the window is added, so that a later change of ``needs`` alters no past figure.
@@ -102,6 +103,7 @@ class Mute:
         if self.repeat is None:
             return self
         seconds = self.ends_at - self.starts_at
+        # A window that began more than its own length ago is over, so the wanted one is the first to begin after that.
         start = start_after(self.starts_at, self.repeat, self.time_zone or "UTC", at - seconds)
         return replace(self, starts_at=start, ends_at=start + seconds)
 
@@ -111,6 +113,7 @@ class Mute:
 
     def is_active(self, at: float) -> bool:
         """Return whether the mute is active at ``at``."""
+        # ``window`` skips the windows of a repeating mute that are over, so only the window's start needs checking.
         return self.window(at).starts_at <= at < self.over_at
 
     @property
@@ -170,12 +173,14 @@ def patterns_in(key: str, value: str) -> list[str]:
 
 def exact_services(names: Collection[str]) -> str:
     """Return the value of ``service`` that matches exactly these names."""
+    # A comma within a name is put in brackets, so that ``patterns_in`` does not split the name there.
     return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def matches(key: str, value: str, name: str) -> bool:
     """Return whether one value of a mute's scope matches a name."""
-    # The whole value counts too, because a service outside the section ``services`` may have a comma in its name.
+    # The unsplit value is tried as a pattern too, because a service that is not configured under ``services`` may have
+    # a comma in its name.
     return any(fnmatchcase(name, pattern) for pattern in (value, *patterns_in(key, value)))
 
 
@@ -185,8 +190,10 @@ def expand_scope(
     """Return a scope with its enclosing scopes added, such as a router's zone or a check's service.
 
     ``zones`` maps components to their zone, and ``services`` maps checks and addresses to the only service that uses
-    them. A failure seen only by one zone's canaries also lies in that zone.
+    them. A failure seen only by one zone's canaries (the probing machines, or *observers*) also lies in that zone.
     """
+    # In a scope about checks, ``endpoint`` holds the check and ``router`` the address. ``table`` may hold a service's
+    # route, such as ``shop/checkout``.
     owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
     service = owner or service_of(scope.get("table", ""))
     enclosing = {"region": region}

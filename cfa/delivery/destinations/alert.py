@@ -44,6 +44,7 @@ def build_alert(notification: Notification, context: MessageContext, ends_at: fl
     return {
         "labels": notification.labels,
         "annotations": annotations(notification, context),
+        # Alertmanager rejects an alert that starts after it ends.
         "startsAt": rfc3339(min(notification.incident.opened_at, ends_at)),
         "endsAt": rfc3339(ends_at),
         "generatorURL": context.incident_url(notification.incident.id, notification.services),
@@ -58,11 +59,13 @@ def webhook_body(notification: Notification, context: MessageContext, dedup_pref
     """
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
+    # The webhook's alert is that of the API with a status, a fingerprint and its own end time.
     entry = {**build_alert(notification, context, notification.at), "status": status, "endsAt": ends_at}
     entry["fingerprint"] = fingerprint(notification.labels)
     group = {name: notification.labels[name] for name in ("alertname", "incident")}
     return {
         "version": "4",
+        # Alertmanager's format is the route's matchers, which are empty here, a colon, and the group's labels.
         "groupKey": f'{{}}:{{alertname="{group["alertname"]}", incident="{group["incident"]}"}}',
         "truncatedAlerts": 0,
         "status": status,

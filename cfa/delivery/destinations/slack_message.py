@@ -62,12 +62,16 @@ def build_digest(entries: Sequence[Entry]) -> dict[str, Any]:
         ]
         blocks.append({"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": line}]})
         if message.lead:
+            # ``brief`` is the lead, followed by the services that the first line does not name.
             blocks.append({"type": "context", "elements": [_plain(message.brief, MAX_FIELD_CHARS)]})
-    return _payload(digest_headline(entries).message.first_line, blocks)
+    # The headline is the most urgent entry, with a count of the others such as "(+2 more)".
+    headline = digest_headline(entries)
+    return _payload(headline.message.first_line, blocks)
 
 
 def _payload(first_line: str, blocks: list[Block]) -> dict[str, Any]:
-    """Add the ``text`` for push notifications, in which Slack would read ``<...>`` as a mention or a link."""
+    """Return the request's body: the blocks, and the first line as the ``text`` that push notifications show."""
+    # Slack would read an unescaped ``<...>`` in that text as a mention or a link.
     text = first_line.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return {"text": text, "mrkdwn": False, "unfurl_links": False, "blocks": blocks}
 
@@ -77,11 +81,14 @@ def _plain(text: str, max_chars: int) -> Block:
 
 
 def _header(entry: Entry) -> Block:
+    """Return the first line, after a symbol for the message's tone, such as failure or success."""
     text = f"{SYMBOLS[entry.tone]} {entry.message.first_line}"
     return {"type": "header", "text": {"type": "plain_text", "text": text, "emoji": False}}
 
 
 def _facts(facts: Sequence[Fact]) -> Iterator[Block]:
+    """Yield a block for each quote, and a table for each run of other facts."""
+    # Slack would reject an empty quote, so it goes into the table, which shows a dash for it.
     for is_quote, group in groupby(facts, key=lambda fact: fact.is_quote and bool(fact.text)):
         if is_quote:
             yield from (_quote(fact) for fact in group)

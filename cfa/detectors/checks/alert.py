@@ -34,7 +34,10 @@ A check with a single address gives none in its results. For a check with severa
 RECOVERED = "recovered"
 BLIP = "blip"
 RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
-"""The reasons for an alert's end that mean that the service is up again."""
+"""The reasons for an alert's end that mean that the service is up again.
+
+A *blip* ended too soon to page. An outage that was *learned late* was over by the time that its results arrived.
+"""
 MAX_EXAMPLES = 5
 MAX_ENDPOINTS = 64
 
@@ -100,7 +103,8 @@ class AlertCounts(msgspec.Struct):
     """The results that an alert has seen, retries included.
 
     ``endpoints`` holds the ``IP:port`` of failures, ``examples`` the latest failure of each of a few checks and
-    reasons, and ``successes_since`` the successes after the latest failure.
+    reasons, and ``successes_since`` the successes after the latest failure. ``planned_failures`` leaves out retries.
+    Each dict counts failures by name, such as ``{"timeout": 3}``, except that ``succeeding_hosts`` counts successes.
     """
 
     failures: int = 0
@@ -136,6 +140,7 @@ class AlertCounts(msgspec.Struct):
         _add(self.failing_hosts, {example.host: count})
         if example.address and example.address not in self.endpoints:
             self.endpoints = [*self.endpoints, example.address][-MAX_ENDPOINTS:]
+        # The new example replaces an older one of the same check and reason. An example's ``endpoint`` is its check.
         others = [old for old in self.examples if (old.endpoint, old.reason) != (example.endpoint, example.reason)]
         self._keep_examples([example, *others])
 
@@ -151,7 +156,8 @@ class AlertCounts(msgspec.Struct):
         _add(self.checks, other.checks)
         _add(self.locations, other.locations)
         _add(self.failing_hosts, other.failing_hosts)
-        self.endpoints = list(dict.fromkeys([*self.endpoints, *other.endpoints]))[-MAX_ENDPOINTS:]
+        distinct_endpoints = list(dict.fromkeys([*self.endpoints, *other.endpoints]))
+        self.endpoints = distinct_endpoints[-MAX_ENDPOINTS:]
         examples = {(example.endpoint, example.reason): example for example in (*self.examples, *other.examples)}
         self._keep_examples(list(examples.values()))
 
@@ -201,7 +207,11 @@ class Alert(msgspec.Struct, kw_only=True):
     down_span: Span | None = None
     """The start and end of the run of failures in which the service was down completely, if there is such a run."""
     unbroken_since: Timestamp | None = None
-    """The start of the current stretch of failures. Ten healthy seconds end a stretch, and reset this to None."""
+    """The start of the current stretch of failures. Ten healthy seconds end a stretch, and reset this to None.
+
+    For example, a service fails from 12:00 to 12:01, and again from 12:02 while its alert is still open. At 12:03,
+    ``started_at`` is 12:00, ``unbroken_since`` is 12:02, and ``down_seconds`` is 60.
+    """
     down_seconds: float = 0.0
     """The length of that stretch of failures."""
     recovery_seconds: float = RECOVERY_SECONDS
@@ -274,10 +284,14 @@ class Alert(msgspec.Struct, kw_only=True):
         The alert then stays open until the service has worked for at least ``RETURN_RECOVERY_SECONDS``.
         """
         self.recovery_seconds = max(self.recovery_seconds, RETURN_RECOVERY_SECONDS)
-        self.returns = Returns(self.unbroken_since or self.started_at)
+        self.returns = Returns(since=self.unbroken_since or self.started_at)
         self._count_return()
 
     def _count_return(self) -> None:
+        """Bring ``returns`` up to date with the current stretch of failures.
+
+        A new stretch counts as one more return, and a stretch that is long enough to page is noted as lasting.
+        """
         if self.returns and self.unbroken_since and self.has_fired:
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
 

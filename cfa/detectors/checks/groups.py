@@ -72,6 +72,8 @@ class IncidentGroups:
 
     def evaluate(self, alerts: Sequence[Alert], ended: Iterable[Alert], at: float) -> list[IncidentEvent]:
         """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
+        # ``run`` calls a function and returns its events. If the function raises, ``run`` reports the exception under
+        # the given name and returns no events.
         run = self._triage.faults.run
         events = []
         for alert in ended:
@@ -101,7 +103,11 @@ class IncidentGroups:
     def prune(self, at: float) -> None:
         """Forget what closed long ago."""
         state = self.state
-        state.resolved = {name: each for name, each in state.resolved.items() if at - each.at <= RETURN_SECONDS}
+        state.resolved = {
+            service: resolution
+            for service, resolution in state.resolved.items()
+            if at - resolution.at <= RETURN_SECONDS
+        }
         state.closed = {
             name: old for name, old in state.closed.items() if at - (old.closed_at or NEVER) < KEEP_CLOSED_SECONDS
         }
@@ -122,6 +128,7 @@ class IncidentGroups:
         if earlier_id := self._returns_to(alert, at):
             returning = [other for other in others if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
+        # A muted or a chronic alert gets an incident to itself.
         if is_muted or alert.kind == "chronic":
             return self._open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.
@@ -138,7 +145,11 @@ class IncidentGroups:
         return [other for other in waiting if other.key == alert.key and not self._is_muted(other, at)]
 
     def _join_or_open(self, alert: Alert, others: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
-        """Add an outage to the first incident whose page can stand for it, or else open one."""
+        """Add an outage to the first incident whose page can stand for it, or else open one.
+
+        Those of the ``others`` that belong in the same incident go with it. A new incident lists, as ``related``, the
+        services of open incidents that may have the same cause but that the outage could not join.
+        """
         related_services: list[str] = []
         for name, triaged in self._triage.incidents.items():
             failing = self._paged_and_failing(triaged, members.get(name, []), at)
@@ -148,7 +159,8 @@ class IncidentGroups:
             if cause.may_join(alert, triaged, self._healthy_at(alert)):
                 joining = [other for other in others if cause.may_join(other, triaged, self._healthy_at(other))]
                 group = self.state.open[name]
-                return [self._update(group, group.add([alert, *joining], members), "joined", at)]
+                open_alerts = group.add([alert, *joining], members)
+                return [self._update(group, open_alerts, "joined", at)]
             if cause.is_related(alert):
                 related_services += [each.service for each in failing]
 
@@ -157,7 +169,10 @@ class IncidentGroups:
         return self._open([alert, *together], members, at, tuple(related_services))
 
     def _paged_and_failing(self, triaged: TriagedIncident, alerts: list[Alert], at: float) -> list[Alert]:
-        """Return those of an incident's open alerts whose page can stand for another outage."""
+        """Return those of an incident's open alerts whose page can stand for another outage.
+
+        These are the outages that have paged, are not muted, and still fail according to recent results.
+        """
         if not alerts:
             return []
         needs = self._triage.needs
@@ -172,6 +187,7 @@ class IncidentGroups:
     def _open(
         self, alerts: list[Alert], members: Members, at: float, related: tuple[str, ...] = ()
     ) -> list[IncidentEvent]:
+        """Open an incident for ``alerts``. The first is the one that has fired, and gives the severity and reason."""
         first = alerts[0]
         details = self._details(alerts)
         details["related"] = related
@@ -221,7 +237,8 @@ class IncidentGroups:
         returned = self._update(group, open_alerts, RETURNED, at, event_name)
         # With a long page_after, a return may have lasted long enough to page by the time that it fires. Then only the
         # page is emitted, and not the update before it.
-        if any(alert.returns and alert.returns.lasting for alert in alerts):
+        has_lasting_return = any(alert.returns and alert.returns.lasting for alert in alerts)
+        if has_lasting_return:
             return [self._update(group, open_alerts, STAYS_DOWN, at, "paged")]
         return [returned]
 
@@ -232,7 +249,8 @@ class IncidentGroups:
         if do_all_return:
             incident = reopen_incident(self.state.closed.pop(closed_id), at, details["first_failure_at"])
         else:
-            # The closed incident stays on record for its other services.
+            # The closed incident stays on record for its other services, so the returns get a new one. WATCH opens it
+            # without a page, because a return pages only if it lasts.
             events = self._new_incident(Detection(AlarmSignal.WATCH, RETURNED, at, details), alerts[0])
             incident = events[-1].incident
         # If other services of the closed incident return later, they must join this open incident.
@@ -247,7 +265,7 @@ class IncidentGroups:
     def _follow(self, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
         """Compare an open incident with its open alerts, and return the event that brings it up to date, if any."""
         if not alerts:
-            # After an upgrade, another incident may hold this incident's alert. Both then close together.
+            # After an upgrade, ``follows`` may name another incident that holds this one's alert. Both close together.
             if group.follows in self.state.open:
                 return []
             return [self._close(group, at, self._end_reason(group))]
@@ -257,10 +275,10 @@ class IncidentGroups:
         # A return has lasted long enough to page.
         if any(_lasting_return(part) > _lasting_return(before[service]) for service, part in after.items()):
             return [self._update(group, alerts, STAYS_DOWN, at, "paged")]
-        # A chronic failure has grown from a ticket into a page.
+        # A chronic failure, which is the only alert of its incident, has grown from a ticket into a page.
         if alerts[0].severity == "page" and group.incident.severity != "page":
             return [self._update(group, alerts, alerts[0].reason, at, "paged")]
-        # A service that has fired has now recovered, or fails in another scope or at other checks.
+        # A service that has fired (``was_due``) has now recovered, or fails in another scope or at other checks.
         if any(part.was_due and _has_moved_or_ended(part, after.get(service)) for service, part in before.items()):
             return [self._update(group, alerts, "changed", at)]
         # Triage and delivery must learn of any other change too, but it is not worth an entry in the timeline.
@@ -272,6 +290,7 @@ class IncidentGroups:
     def _update(
         self, group: Group, alerts: list[Alert], reason: str, at: float, name: EventName = "updated"
     ) -> IncidentEvent:
+        """Refresh a group's incident from its open ``alerts``, add a timeline entry, and return that event."""
         event = append_event(self._described(group, alerts), name, at, reason)
         group.incident = event.incident
         return event
@@ -308,7 +327,8 @@ class IncidentGroups:
             group.ended.append(alert)
             self._update_flapping_rule(alert, group.incident.id, at)
             return []
-        # After an exception, an alert is passed a second time, when its incident may have closed.
+        # Only outages are recorded, and only once. After an exception, the same ended alert is passed in again, and by
+        # then it may have a closed incident.
         if alert.kind != "outage" or alert.incident_id in self.state.closed:
             return []
         if alert.end_reason == BLIP:
@@ -326,6 +346,7 @@ class IncidentGroups:
         if alert.kind != "outage" or not alert.has_fired:
             return
         status = self._triage.alert(incident_id, alert.service)
+        # Destinations have heard of the outage if it paged, or if it was an unmuted return, which sends an update.
         was_announced = status is not None and (status.has_paged or (status.returns > 0 and status.is_firing_unmuted))
         if was_announced and alert.end_reason == RECOVERED:
             self.state.resolved[alert.service] = Resolution(incident_id, at)
@@ -335,7 +356,8 @@ class IncidentGroups:
 
     def _record_past_outage(self, alert: Alert, signal: AlarmSignal, reason: str, at: float) -> IncidentEvent:
         """Open and at once close an incident for an outage that is over, and return the closing event."""
-        # The id needs the service, because several services may have the same scope, such as a shared address.
+        # ``key`` ends the incident's id. It adds the service if the scope does not name it, because several services
+        # may have the same scope, such as a shared address.
         key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
         opened = open_incident(Detection(signal, reason, alert.started_at, self._details([], [alert]), key=key))
         event = close_incident(opened[-1].incident, alert.ended_at or at, reason)
@@ -380,14 +402,16 @@ class IncidentGroups:
         real_members = by_incident(alerts)
         events = []
         for name, group in list(self.state.open.items()):
-            false = false_members.get(name, []) + [alert for alert in group.ended if alert.began_in(cut_off)]
-            if not false:
+            false_ended = [alert for alert in group.ended if alert.began_in(cut_off)]
+            retracted = false_members.get(name, []) + false_ended
+            if not retracted:
                 continue
-            for alert in false:
+            # A real outage after a false alert must page as usual, and not count as a return.
+            for alert in retracted:
                 self.state.resolved.pop(alert.service, None)
             group.ended = [alert for alert in group.ended if not alert.began_in(cut_off)]
             # A false alert may have replaced a real, earlier outage of its service. That outage is put back.
-            group.ended += [earlier_outage(alert) for alert in false if alert.earlier]
+            group.ended += [earlier_outage(alert) for alert in retracted if alert.earlier]
             if name in real_members:
                 events.append(self._update(group, real_members[name], "changed", at))
             elif not group.ended:
@@ -425,7 +449,9 @@ class IncidentGroups:
             # alert, this incident stays open for as long as that one does.
             if alert.incident_id in self.state.open:
                 group.follows = alert.incident_id
-        group.add([alert for alert in alerts if alert.incident_id is None], {})
+        unassigned = [alert for alert in alerts if alert.incident_id is None]
+        # This sets each alert's ``incident_id``. No map of members needs updating, since ``evaluate`` builds its own.
+        group.add(unassigned, {})
         return adopted
 
 
