@@ -42,12 +42,12 @@ def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None
 
 def _was_missed(incident: Incident, routing: Routing) -> bool:
     """Return whether an outage that is over would have paged this destination, had there been time."""
-    # The outage was over before its probe results arrived. It is announced when the incident closes, and not again at a
-    # later event, such as somebody adding a note.
+    # ``LEARNED_LATE`` marks an outage that was over before its probe results arrived. It is announced while the latest
+    # event is its closing or muting, and not again at a later event, such as somebody adding a note.
     if incident.reason == LEARNED_LATE and incident.timeline[-1].event in ("closed", "muted"):
         return True
-    # This is the fallback of a destination that has still not accepted the page. The fallback is told of the outage,
-    # unless the incident was retracted as a false alarm.
+    # If a destination has still not accepted the page, its fallback is told of the outage, unless the incident was
+    # retracted as a false alarm.
     return routing.origin == "fallback" and not incident.is_retracted
 
 
@@ -57,7 +57,7 @@ def _was_missed(incident: Incident, routing: Routing) -> bool:
 def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory, faults: FaultBarrier) -> Routings:
     """Return the destinations of an incident's alerts by the routes."""
     routed: Routings = {}
-    if tracked.incident.severity == "watch":
+    if tracked.incident.severity == "watch":  # the lowest severity, of which nobody is notified
         return routed
     for service in tracked.alerts:
         destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, faults)
@@ -73,6 +73,7 @@ def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory
 
 
 def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
+    # An incident about a scheduled job lists exactly one service, the job.
     if incident.source is Source.JOB:
         service = incident.services[0]
     # A configuration may list no services at all. A missing name then does not mean a removal.
@@ -84,7 +85,7 @@ def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
 def _destinations_of(
     incident: Incident, part: AffectedService | None, routes: Routes, faults: FaultBarrier
 ) -> list[str]:
-    """Return an alert's destinations. If routing fails, they are all that accept its severity."""
+    """Return an alert's destinations. If routing raises, return every destination that accepts the severity."""
     severity: NotifiedSeverity = "page" if incident.severity == "page" else "ticket"
     try:
         destinations = list(routes.destinations_for(incident, severity, part))
@@ -120,11 +121,15 @@ def current_routings(
 
 
 def _add_fallback(routings: Routings, tracked: TrackedIncident, routes: Routes, overdue: Notification) -> None:
+    """Add the alerts of an overdue message to those that its destination's fallback is owed."""
+    # Several names may deliver to the same place. ``aliases`` maps each to the one name under which it is notified.
     failing = routes.aliases[overdue.destination]
-    fallback = routes.aliases[routes.fallbacks[failing].fallback or failing]
+    settings_of_failing = routes.fallbacks[failing]
+    # ``fallbacks`` holds only settings that name a fallback, so ``or failing`` merely rules out None for the type.
+    fallback = routes.aliases[settings_of_failing.fallback or failing]
     services = list(overdue.announces)
-    # A service that fails later may be counted under the stuck page instead of getting a page of its own. So the
-    # fallback is owed every alert that is open at the failing destination.
+    # If the stuck message is a page ("trigger"), a service that fails later may be counted under it instead of getting
+    # a page of its own. The fallback is then owed every alert that is open at the failing destination.
     if overdue.notify == "trigger" and failing in tracked.records:
         services += [told.service for told in tracked.records[failing].open]
     _add(routings, fallback, services, Routing("fallback", failing_destination=failing))
@@ -157,6 +162,8 @@ def _unacknowledged_services(tracked: TrackedIncident, paged_by: float) -> list[
     for record in records:
         for told in record.open:
             alert = tracked.alerts.get(told.service)
+            # ``told`` is the alert as last reported to this destination. Both count the alert's pages, so equal counts
+            # mean that it has not paged again since.
             is_latest_page = alert is not None and told.stage == "page" and told.pages == alert.pages
             if alert and is_latest_page and told.at <= paged_by and not alert.is_acknowledged:
                 services.append(told.service)

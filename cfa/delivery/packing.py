@@ -34,7 +34,7 @@ _REASONS_BY_IMPORTANCE = (*_ANNOUNCING_REASONS, ACKNOWLEDGED, _ANY_OTHER_REASON,
 
 
 class Heading(NamedTuple):
-    """The kind and the reason of a message. Without a ``reason``, it gives the incident's own."""
+    """The kind and the reason of a message. If ``reason`` is empty, the message states the incident's own reason."""
 
     kind: NotificationKind
     reason: str = ""
@@ -53,10 +53,12 @@ def _heading_of_steps(record: Record, steps: Steps) -> Heading | None:
     due = [step for step in steps.values() if step.kind]
     if not due:
         return None
+    # A page or a ticket outranks every update and all-clear.
     for step in due:
         if step.kind in ("trigger", "ticket"):
             return Heading(step.kind, step.reason)
     has_only_tickets = all(told.stage == "ticket" for told in record.open)
+    # Everything is over. A page is closed by a "resolve", but a ticket by another message of the kind "ticket".
     if not services_still_open(steps):
         return Heading("ticket" if has_only_tickets else "resolve")
     # A ticket about several services is closed when the last has recovered, and has no updates until then.
@@ -77,7 +79,9 @@ def _is_correction_due(context: PlanningContext) -> bool:
     last = context.record.last
     if last is None or last.notify != "resolve":
         return False
-    return context.tracked.incident.closed_reason == CENTRE_CUT_OFF and last.incident.closed_reason != CENTRE_CUT_OFF
+    is_false_alarm = context.tracked.incident.closed_reason == CENTRE_CUT_OFF
+    was_told_so = last.incident.closed_reason == CENTRE_CUT_OFF
+    return is_false_alarm and not was_told_so
 
 
 def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incident) -> Notification:
@@ -92,7 +96,8 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         if step.kind == "trigger" or (step.kind and step.reason in _ANNOUNCING_REASONS)
     )
     routing = _routing_to_explain(context, steps, announces)
-    reason, remark = _reason_and_remark(context, heading.reason or shown.closed_reason or shown.reason, routing)
+    plain_reason = heading.reason or shown.closed_reason or shown.reason
+    reason, remark = _reason_and_remark(context, plain_reason, routing)
     continued = _continued_message(record, heading.kind, shown)
     return Notification(
         incident=replace(shown, alerts=()),
@@ -108,6 +113,8 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         announces=announces,
         services=_services_for_link(context, steps, shown),
         events=events,
+        # The last two fields are what the destination will know of each alert, and which alerts a pager will have
+        # open. The destination's record is rebuilt from them after a restart.
         told=tuple(_once_sent(context, step.told, reason, events) for step in steps.values() if step.told),
         held=held_after(record.held, events),
     )
@@ -129,6 +136,9 @@ def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
 
 def _routing_to_explain(context: PlanningContext, steps: Steps, announces: tuple[str, ...]) -> Routing:
     """Return whether the message's new alerts came by route, fallback or escalation.
+
+    The new alerts are those that the message announces. If it announces none and the destination has nothing open, as
+    with a first ticket, every alert with a message due is new. The first of them that has a routing decides.
 
     A message without new alerts needs no explanation of why it was sent, and so gets ``BY_ROUTE``.
     """
@@ -171,10 +181,14 @@ def _continued_message(record: Record, kind: NotificationKind, shown: Incident) 
     if last is None:
         return None
     # A ticket and a page are different alerts.
-    if (last.notify == "ticket") != (kind == "ticket"):
+    was_ticket = last.notify == "ticket"
+    is_ticket = kind == "ticket"
+    if was_ticket != is_ticket:
         return None
+    if record.open:
+        return last
     # After an all-clear, the same services continue the old alert, and others begin a new one.
-    if record.open or last.incident.services == shown.services:
+    if last.incident.services == shown.services:
         return last
     return None
 
@@ -192,21 +206,24 @@ def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) 
     """Return the services that the message's acknowledgement link covers. An empty tuple means all services."""
     # A pending alert counts, because it may have paged by the time that somebody follows the link.
     not_ended = {service for service, alert in context.tracked.alerts.items() if alert.phase != "ended"}
-    own = not_ended & {*services_still_open(steps), *context.routings}
-    if shown.state == "closed" or own == not_ended:
+    open_or_owed_here = {*services_still_open(steps), *context.routings}
+    covered = not_ended & open_or_owed_here
+    if shown.state == "closed" or covered == not_ended:
         return ()
-    return tuple(sorted(own))
+    return tuple(sorted(covered))
 
 
 def _once_sent(context: PlanningContext, told: Reported, reason: str, events: tuple[PagerEvent, ...]) -> Reported:
     """Return ``told``, updated with the effects of the whole message on that alert.
 
-    If the message opens an alert in a pager, ``woken_for`` records for which of the service's repeated failures it did,
-    so that the same failure does not wake anybody twice. A reminder, or a message about an alert that was restored from
-    a backup, restarts the wait for the next reminder.
+    If the message opens an alert in a pager, ``woken_for`` records which failure woke somebody: 0 for the first, 1 for
+    the first return after a recovery, and so on. The same failure then does not wake anybody twice.
+
+    A reminder, or a message about an alert that was restored from a backup, restarts the wait for the next reminder.
     """
     if OPEN_PAGE in events and told.awaits_acknowledgement:
-        return msgspec.structs.replace(told, woken_for=context.tracked.alerts[told.service].returns)
+        returns_so_far = context.tracked.alerts[told.service].returns
+        return msgspec.structs.replace(told, woken_for=returns_so_far)
     if reason in (REMINDER, RESTORED):
         return msgspec.structs.replace(told, reminded_at=context.now)
     return told

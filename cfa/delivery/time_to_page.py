@@ -22,9 +22,10 @@ class TimeToPage:
 
     def __init__(self) -> None:
         self._counts: dict[str, Counter[int]] = {}
+        """For each destination, the pages by index in ``BUCKETS_SECONDS``. One index more holds the slower pages."""
         self._sums: dict[str, float] = {}
         self._paged: dict[str, None] = {}
-        """The latest incidents whose earliest delivery has been counted, the oldest first."""
+        """The latest incidents whose earliest delivery has been counted, the oldest first. It is an ordered set."""
 
     def observe(self, destination: str, incident: str, seconds: float, *, first: bool) -> None:
         """Record a delivered page.
@@ -37,14 +38,16 @@ class TimeToPage:
             self._paged[incident] = None
             self._add(FIRST, seconds)
             while len(self._paged) > MAX_REMEMBERED_INCIDENTS:
-                del self._paged[next(iter(self._paged))]
+                oldest = next(iter(self._paged))
+                del self._paged[oldest]
 
     def _add(self, name: str, seconds: float) -> None:
-        self._counts.setdefault(name, Counter())[bisect_left(BUCKETS_SECONDS, seconds)] += 1
+        bucket_index = bisect_left(BUCKETS_SECONDS, seconds)
+        self._counts.setdefault(name, Counter())[bucket_index] += 1
         self._sums[name] = self._sums.get(name, 0.0) + seconds
 
     def histograms(self) -> dict[str, tuple[list[tuple[str, float]], float]]:
-        """Return each destination's cumulative buckets, in Prometheus' form, and their sum."""
+        """Return each destination's cumulative buckets, in Prometheus' form, and the sum of its times in seconds."""
         edges = [*(f"{seconds:g}" for seconds in BUCKETS_SECONDS), "+Inf"]
         histograms: dict[str, tuple[list[tuple[str, float]], float]] = {}
         for name, counts in self._counts.items():

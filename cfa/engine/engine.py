@@ -141,10 +141,11 @@ class Engine:
         # A stored incident does not say whether it fails right now, or what its latest figures (failure counts and the
         # like) are. The planner asks the detectors for both through these callbacks.
         self._current_incidents: dict[str, Incident] = {}
-        self._current_incidents_at = -TICK_SECONDS
-        planner.faults = evaluator.faults
+        self._current_incidents_at = -TICK_SECONDS  # so that the empty cache counts as expired
         planner.is_failing = self._is_failing
         planner.refresh = self._with_figures
+        # Both report their unexpected exceptions to the same fault barrier, which lets the other work go on.
+        planner.faults = evaluator.faults
 
     # --- Starting ---
 
@@ -193,20 +194,25 @@ class Engine:
         store = self._store
         evaluator = self.evaluator
         evaluator.started_at = self._clock()
+        # A job's state is stored at each ping, so it may be newer than the one in the snapshot.
         evaluator.jobs.load_newer(await store.run(store.job_states, self.config.jobs))
         self._replay = Replay(
             committed_cursor=await store.run(store.committed_cursor),
             committed_at=await store.run(store.meta, "received_at"),
+            # Restoring a backup sets this mark, and ``_finish_catching_up`` clears it.
             is_from_backup=bool(await store.run(store.meta, "restore_unseen")),
         )
-        evaluator.checks.recorder.load(await store.run(store.outages, self._received_at - MEMORY_SECONDS))
+        recent_outages = await store.run(store.outages, self._received_at - MEMORY_SECONDS)
+        evaluator.checks.recorder.load(recent_outages)
         if self._replay.is_from_backup:
+            # A run that was open when the backup was made may have ended since.
             for job in evaluator.jobs.jobs.values():
                 job.state.runs.record_restore()
         if self._merged_feed is not None:
             self._merged_feed.on_missed_entries = self.missed_entries.set
             self._merged_feed.resume(self.cursor, self._received_at)
-        self._actions.load_for_replay(await store.run(store.actions_after, evaluator.triage.applied))
+        last_applied_action = evaluator.triage.applied
+        self._actions.load_for_replay(await store.run(store.actions_after, last_applied_action))
 
     # --- For the API and the background tasks ---
 
@@ -278,6 +284,7 @@ class Engine:
     async def run(self) -> None:
         """Run until cancelled, and save a final snapshot on exit."""
         try:
+            # Repeat the actions that were taken after the snapshot, but before the next entry.
             self._actions.replay(before=self.cursor + 1)
             await self._step_jobs()
             while True:
@@ -346,9 +353,11 @@ class Engine:
         # After a restart, wait for the first entry. A tick before it would find the canaries silent for as long as the
         # engine was away, although their results are waiting in the feed.
         is_starting = self.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
-        if is_starting and self.cursor > 0:
+        is_restart = self.cursor > 0
+        if is_starting and is_restart:
             return
         self._uncommitted = True
+        # The fault barrier calls ``tick``, and reports an exception instead of raising it.
         events = self.evaluator.faults.run("timers", self.evaluator.tick, self.now())
         if events or self._snapshot_due():
             await self._save(events, snapshot=True)
@@ -398,6 +407,7 @@ class Engine:
         return events
 
     def _record_entry(self, entry: FeedEntry) -> None:
+        # ``feed_time`` ignores a small step back of the collector's clock, and follows a large one.
         received_at = feed_time(self._received_at, entry.received_at)
         if received_at < self._received_at:
             logger.warning("the collector's clock was set back by %.0f s", self._received_at - received_at)
@@ -414,12 +424,13 @@ class Engine:
         Either the collector has dropped entries that we had not read, or its database (the ledger) was replaced and its
         numbering started over.
         """
-        if oldest <= self.cursor:
+        has_numbering_restarted = oldest <= self.cursor
+        if has_numbering_restarted:
             self.feed_gaps += 1
             logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
             await self._store.run(self._store.forget_cursor)
             self._replay.committed_cursor = 0
-        elif self.cursor > 0:
+        elif self.cursor > 0:  # on the very first read, a feed that begins later is not a gap
             self.feed_gaps += 1
             logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
         if oldest > self.cursor + 1:
@@ -561,10 +572,11 @@ class Engine:
         is_from_backup = self._replay.is_from_backup
         stored = await self._store.run(self._store.open_incidents)
         if is_from_backup:
+            # Mark the firing alerts as possibly out of date; see ``_is_failing``.
             self.evaluator.triage.record_restore(max(self.now(), self._clock()))
         counter_ids = {incident.id for incident in self.counter_incidents()}
-        own = [incident for incident in stored if incident.id not in counter_ids]
-        events = differences(own, self.evaluator.incidents(), self.now())
+        stored_of_evaluator = [incident for incident in stored if incident.id not in counter_ids]
+        events = differences(stored_of_evaluator, self.evaluator.incidents(), self.now())
         if events or is_from_backup:
             await self.committer.commit(
                 events, lambda: replace(self._build_commit(snapshot=True), has_seen_restore=is_from_backup)
@@ -577,7 +589,8 @@ class Engine:
         """Return whether the alert for ``service`` in this incident is failing now."""
         alert = self.evaluator.triage.alert(incident.id, service)
         if alert is None:  # the incident belongs to the counter pipeline, or is about the engine itself
-            return self.counter_pipeline is None or not self.counter_pipeline.is_quiet(incident)
+            is_recovering = self.counter_pipeline is not None and self.counter_pipeline.is_quiet(incident)
+            return not is_recovering
         # An outage in a restored backup may be long over. It counts as failing only once a result from after the
         # restore (``restored_at``, which is set when the replay ends) has confirmed it.
         if self._replay.is_from_backup:

@@ -60,6 +60,7 @@ class StatisticsRebuilder:
         while True:
             await engine.missed_entries.wait()
             engine.missed_entries.clear()
+            # The mark stays in the database until a snapshot holds the result, so that a restart rebuilds again.
             await store.run(store.set_missed_entries, has_missed=True)
             await self._wait_for_feed()
             await self._rebuild_with_retries()
@@ -75,11 +76,12 @@ class StatisticsRebuilder:
         being read.
         """
         evaluator = self._engine.evaluator
-        before = NEVER
+        previous_feed_at = NEVER
         while evaluator.feed_at < self._clock() - SETTLED_SECONDS:
-            if 0 < evaluator.feed_at - before <= 2 * POLL_SECONDS:
+            advanced_seconds = evaluator.feed_at - previous_feed_at
+            if 0 < advanced_seconds <= 2 * POLL_SECONDS:
                 return
-            before = evaluator.feed_at
+            previous_feed_at = evaluator.feed_at
             await asyncio.sleep(POLL_SECONDS)
 
     async def _rebuild_with_retries(self) -> None:
@@ -97,18 +99,21 @@ class StatisticsRebuilder:
                 return
 
     async def _rebuild(self) -> None:
+        """Overwrite the counts of the last 30 days with the ledgers' totals, from the newest whole hour backwards."""
         evaluator = self._engine.evaluator
         counts = LedgerCounts(evaluator.statistics)
-        newest = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR * HOUR
+        newest_end = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR * HOUR
+        oldest_start = newest_end - int(BUDGET_SECONDS)
         path_count = max(1, len(evaluator.statistics.cube.paths))
         hours_per_request = max(1, min(24, PATH_HOURS_PER_REQUEST // path_count))
         step = hours_per_request * HOUR
-        for end in range(newest, newest - int(BUDGET_SECONDS), -step):
+        for end in range(newest_end, oldest_start, -step):
             totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
             # The statistics are counted by path, but totals do not name the full path. If the engine has never seen the
             # probes behind a total, it learns their paths from the detailed rows of one interval.
-            for start in counts.unknown_starts(totals):
+            for interval_start in counts.unknown_starts(totals):
                 for ledger in self._ledgers:
-                    rows = await ledger.canary_intervals(start, start + INTERVAL_SECONDS)
-                    counts.add_paths(evaluator.config.inventory.renames.series(row.series) for row in rows)
+                    rows = await ledger.canary_intervals(interval_start, interval_start + INTERVAL_SECONDS)
+                    with_current_names = evaluator.config.inventory.renames.series
+                    counts.add_paths(with_current_names(row.series) for row in rows)
             counts.overwrite(totals)

@@ -30,8 +30,8 @@ Customers use some routers and partitions more than others.
 class Cause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
-    ``share`` is the fraction of the region's requests of its ``operations`` that fail because of it. ``table`` is set if
-    the incident affects only that table or service.
+    Of all requests for these ``operations`` in the region, ``share`` is the fraction that fail because of it. ``table``
+    is set if the incident affects only that table or service.
     """
 
     id: str
@@ -56,7 +56,8 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
             # ``share_low`` is the lower confidence bound of the incident's failure ratio.
             return incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share
         table = incident.scope.get("table", "")
-        return self.table in (table, service_of(table), incident.scope.get("service"))
+        service_in_table_name = service_of(table)  # "shop" for "shop/orders"; None for an ordinary table
+        return self.table in (table, service_in_table_name, incident.scope.get("service"))
 
 
 ActionPosition = tuple[int, float]

@@ -35,11 +35,13 @@ class Window:
 
     def has_started(self, at: float) -> bool:
         """Return whether the window is in progress or completed at ``at``."""
-        return self.start <= at and self.start < self.end
+        is_cancelled = self.end <= self.start
+        return self.start <= at and not is_cancelled
 
     def is_over(self, at: float) -> bool:
         """Return whether the window is completed or cancelled at ``at``."""
-        return self.end <= max(at, self.start)
+        is_cancelled = self.end <= self.start
+        return self.end <= at or is_cancelled
 
     def contains(self, at: float) -> bool:
         """Return whether the window is in progress at ``at``."""
@@ -62,6 +64,7 @@ class MaintenanceLog:
         for recorded in journal:
             self.applied = recorded.number
             action = recorded.action
+            # The subject of each of these actions is the id of the mute or of the notice.
             if action.mute is not None:
                 self._add_mute(action.mute, recorded)
             elif action.kind == "expire":
@@ -98,7 +101,7 @@ class MaintenanceLog:
         """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""
         windows: list[Window] = []
         for number, (created_at, mute) in self._created.items():
-            if mute.over_at > since:
+            if mute.over_at > since:  # ``over_at`` is the end of all its repetitions
                 windows += _occurrences(mute, number, max(created_at, since), at)
         return sorted(windows, key=lambda window: (window.start, window.number))
 

@@ -39,7 +39,7 @@ class PlannedWork(msgspec.Struct, frozen=True):
 
     def covers(self, scope: Mapping[str, str]) -> bool:
         """Return whether the ``scope`` of a failure lies inside the scope of this work."""
-        return all(key in scope and matches(key, value, scope[key]) for key, value in self.scope.items())
+        return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in self.scope.items())
 
 
 def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
@@ -67,7 +67,8 @@ def planned_work(
     works = list(windows)
     for exclusion in exclusions:
         own_windows = [window for window in windows if _belong_together(window, exclusion)]
-        if not exclusion.in_force:
+        is_undone = not exclusion.in_force
+        if is_undone:
             works = [work for work in works if work not in own_windows]
         elif not own_windows:
             works.append(PlannedWork(exclusion.start, exclusion.end, _scope_of(exclusion, renames)))
@@ -88,7 +89,8 @@ def _scope_of(exclusion: LedgerExclusion, renames: Renames) -> dict[str, str]:
 
     For the counts of checks, the ledger stores the service's name in the field ``table``.
     """
-    scope = dict(exclusion.where.items() - _ALL_CHECKS)
+    narrowing_conditions = exclusion.where.items() - _ALL_CHECKS
+    scope = dict(narrowing_conditions)
     service = scope.pop("table", None) or scope.get("service")
     if service:
         scope["service"] = renames.name(service)

@@ -2,6 +2,9 @@
 
 Downtime is the length of the recorded outages, each with the share that failed. Outages that overlap count once, and
 neither planned work nor unwatched time counts. Uptime is 1 − downtime ÷ watched time. See ``docs/guide/uptime.md``.
+
+A ``Span`` is a start and an end. A ``Stretch`` is a span of downtime with the share of the service that failed in it:
+60 seconds with a share of 0.5 count as 30 ``seconds`` of downtime.
 """
 
 from bisect import bisect_left, bisect_right
@@ -22,10 +25,11 @@ Verdict = Literal["met", "missed", "not_enough_watched"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Uptime:
-    """A service's figures for one period, under their names in the API and the exports. Unwatched, they are None.
+    """A service's figures for one period, under their names in the API and the exports.
 
-    The allowance is that of the whole period, and ``downtime_budget_remaining`` the fraction of it that is left.
-    ``planned_seconds`` is the length of excluded work, and ``planned_downtime_seconds`` the downtime that it took out.
+    The uptime, the downtime and the remaining budget are None if the service was not watched in the period.
+    ``downtime_allowed_seconds`` is for the whole period, and ``downtime_budget_remaining`` is the fraction of it left.
+    ``planned_seconds`` is the length of planned work, and ``planned_downtime_seconds`` the downtime that it excuses.
     ``uptime_estimated`` means that a part of the period has no record of outages.
     """
 
@@ -66,7 +70,7 @@ class _Piece(NamedTuple):
     is_planned: bool
 
     def cut_to(self, spans: Iterable[Span]) -> "list[_Piece]":
-        """Return a piece like this one for each of these parts of it."""
+        """Return a copy of this piece for each span, with that span's start and end."""
         return [_Piece(Stretch(start, end, self.stretch.share), self.outage, self.is_planned) for start, end in spans]
 
 
@@ -78,10 +82,10 @@ class _Downtime(NamedTuple):
 
 
 class Timeline:
-    """One service's past.
+    """The watched time and the downtime of one service, from two sources.
 
-    In the ``recorded`` times, the alarm engine has seen the ``outages`` to the second. For other times, ``shares`` has
-    the share of failed results in each five minutes, from the collector's database (the ledger).
+    During the ``recorded`` spans, the alarm engine has noted the ``outages`` to the second. For other times, ``shares``
+    has the share of failed results in each five minutes, from the collector's database (the ledger).
 
     ``planned`` is the service's excluded maintenance, whose scope is empty unless it is limited to a zone, an address
     or a check.
@@ -96,18 +100,22 @@ class Timeline:
         planned: Sequence[PlannedWork],
     ) -> None:
         self.service = service
-        # Most services have either recorded times or shares, so there is nothing to merge.
         self.watched = recorded or shares.watched
-        if recorded and shares.watched:
+        if recorded and shares.watched:  # most services have only one of the two, and need no merge
             self.watched = union([*recorded, *shares.watched])
         self.planned = union((work.start, work.end) for work in planned if not work.scope)
         """The times of excluded work on the whole service."""
         self._shares = shares
         self._unplanned_shares = shares.outside(self.planned) if self.planned and shares.watched else shares
-        self._pieces = self._cut(outages, [work for work in planned if work.scope]) if outages else []
+        partial_work = [work for work in planned if work.scope]
+        self._pieces = self._cut(outages, partial_work) if outages else []
 
     def _cut(self, outages: Sequence[RecordedOutage], partial_work: Sequence[PlannedWork]) -> list[_Piece]:
-        """Return the watched downtime in order, without overlaps."""
+        """Split the watched downtime into planned and unplanned pieces, and return them in order, without overlaps.
+
+        ``partial_work`` is the work that is limited to a zone, an address or a check. It excuses only the outages that
+        lie within its scope.
+        """
         unplanned: list[_Piece] = []
         planned: list[_Piece] = []
         for outage in outages:
@@ -120,7 +128,8 @@ class Timeline:
                     seen = subtract(seen, excluded)
                 unplanned += _Piece(stretch, outage, is_planned=False).cut_to(seen)
 
-        # Work on one address does not excuse another's failure at the same time. The unplanned downtime counts.
+        # Where planned and unplanned pieces overlap, only the unplanned one is kept: work on one address does not
+        # excuse another's failure at the same time.
         pieces = _without_overlaps(unplanned)
         unplanned_spans = [piece.stretch.span for piece in pieces]
         for piece in _without_overlaps(planned):
@@ -135,7 +144,7 @@ class Timeline:
             yield _Piece(Stretch(max(start, since), min(end, until), share), outage, is_planned)
 
     def _from_shares(self, start: float, end: float) -> _Downtime:
-        """Return a period's downtime by the ledger."""
+        """Return a period's downtime according to the ledger's shares."""
         if not self._shares.watched:
             return _Downtime()
         unplanned = self._unplanned_shares.seconds_in([(start, end)])
@@ -145,7 +154,7 @@ class Timeline:
         return _Downtime(unplanned, planned=max(0.0, total - unplanned))
 
     def _downtime(self, start: float, end: float) -> _Downtime:
-        """Return a period's downtime by the ledger and the record together, to the millisecond."""
+        """Return a period's downtime from the shares and the recorded outages together, to the millisecond."""
         unplanned, planned = self._from_shares(start, end)
         for piece in self._between(start, end):
             if piece.is_planned:
@@ -162,7 +171,8 @@ class Timeline:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
         down, planned_down = self._downtime(start, end)
 
-        # Too much downtime is certain however little was watched. Too little is not.
+        # Downtime above the allowance misses the objective, however little was watched. Downtime within it proves
+        # nothing unless most of the period was watched.
         verdict: Verdict
         if down > allowed:
             verdict = "missed"
@@ -193,7 +203,9 @@ class Timeline:
         for piece in self._between(start, end):
             by_outage.setdefault(piece.outage.id, []).append(piece)
         rows = [self._row(pieces) for pieces in by_outage.values()]
-        for since, until in union(stretch.span for stretch in self._shares.stretches([(start, end)])):
+        # In the ledger, each run of consecutive intervals with failures counts as one outage.
+        failed_intervals = self._shares.stretches([(start, end)])
+        for since, until in union(stretch.span for stretch in failed_intervals):
             down, planned = self._from_shares(since, until)
             rows.append(
                 DowntimeRow(
@@ -237,4 +249,4 @@ def _without_overlaps(pieces: Sequence[_Piece]) -> list[_Piece]:
     if all(before.stretch.end <= after.stretch.start for before, after in pairwise(pieces)):
         return list(pieces)
     parts = worst_of([piece.stretch for piece in pieces])
-    return [pieces[index]._replace(stretch=part) for index, part in parts]
+    return [pieces[source_index]._replace(stretch=part) for source_index, part in parts]

@@ -56,14 +56,16 @@ class JsonPoster:
         If the URL is secret, ``url`` is its source, and no error message repeats it.
         """
         self._url = url
+        """A ``str`` is an ordinary URL. Anything else is the source of a secret one."""
         self._path = path
         self._access = access
         timeout = aiohttp.ClientTimeout(total=RESPONSE_SECONDS, connect=CONNECT_SECONDS)
         files = (access.ca_file, access.certificate_file, access.key_file)
-        connector = tcp_connector(client_tls(*files) if any(files) else None)
+        custom_tls = client_tls(*files) if any(files) else None
+        connector = tcp_connector(custom_tls)
         headers = {"User-Agent": "fivenines"}
         if access.tenant:
-            headers["X-Scope-OrgID"] = access.tenant
+            headers["X-Scope-OrgID"] = access.tenant  # how Grafana Mimir and Cortex tell their tenants apart
         self._session = http_session(
             timeout=timeout,
             connector=connector,
@@ -88,7 +90,8 @@ class JsonPoster:
                 if not 200 <= response.status < 300:
                     wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
                     secret_url = "" if isinstance(self._url, str) else url
-                    raise refusal(response.status, describe(text, secret_url), wait)
+                    text_without_secrets = describe(text, secret_url)
+                    raise refusal(response.status, text_without_secrets, wait)  # a DeliveryFailed
                 return text
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error

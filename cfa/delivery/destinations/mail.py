@@ -78,11 +78,13 @@ class SmtpDestination:
         recipients_left: dict[str, list[str]] = {notification.key: [] for notification in notifications}
         for keys, recipients in self._audiences(notifications).items():
             message = self._build([notification for notification in notifications if notification.key in keys], now)
-            only = () if len(recipients) == len(everybody) else tuple(recipients)
+            is_for_everybody = len(recipients) == len(everybody)
+            only = () if is_for_everybody else tuple(recipients)
             try:
                 remark = await self._post(message, only) or remark
             except DeliveryFailed as error:
                 failure = error
+                # ``error.only`` names who still needs this mail. It is empty if all of ``recipients`` do.
                 for key in keys:
                     recipients_left[key] += error.only or recipients
         if failure is None:
@@ -219,7 +221,10 @@ def build_mail(
     starts_thread = message["Message-ID"] in root_ids
     # A thread starts with the first ticket or the first page. That ticket refers to nothing, that page refers to the
     # ticket that may have come before it, and every later mail refers to both.
-    parent_ids = root_ids[: root_ids.index(message["Message-ID"])] if starts_thread else root_ids
+    parent_ids = root_ids
+    if starts_thread:
+        own_position = root_ids.index(message["Message-ID"])
+        parent_ids = root_ids[:own_position]
     if parent_ids:
         message["In-Reply-To"] = _IdHeader("In-Reply-To", parent_ids[-1])
         message["References"] = _IdHeader("References", " ".join(parent_ids))
@@ -227,11 +232,13 @@ def build_mail(
     content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
     # ``notification.title`` stays the same throughout the incident, so that the subject does too.
-    subject = _subject(replace(content, heading=urgency, title=notification.title or content.title), labels["region"])
+    lasting_title = notification.title or content.title
+    subject = _subject(replace(content, heading=urgency, title=lasting_title), labels["region"])
     message["Subject"] = one_line(subject if starts_thread else f"Re: {subject}")
     message["X-Fivenines-Notice"] = notification.key
     message["X-Fivenines-Alert"] = notification.labels["alertname"]
-    if notification.notify == "trigger":
+    is_page = notification.notify == "trigger"
+    if is_page:
         message["Importance"] = "high"
     _set_body(message, [Entry(notification, content)])
     return message
@@ -250,7 +257,7 @@ def build_digest(
     It is not a reply to any earlier mail, because that would join the incidents' threads.
     """
     entries = digest_entries(notifications, context)
-    region = notifications[0].labels["region"]
+    region = notifications[0].labels["region"]  # an alarm engine serves one region
     message = new_message(sender, recipients, now)
     message["Subject"] = one_line(_subject(digest_headline(entries).message, region))
     keys = sorted(notification.key for notification in notifications)

@@ -5,7 +5,7 @@ Such a problem is called *chronic*. An example is a service that is never down, 
 statistical test is in :mod:`cfa.detectors.checks.rates`.
 
 ``votes`` holds the service's recent results. A *target* is one check at one address, and each location that probes a
-target has a *vote* on whether it is down.
+target has a *vote* on whether it is down. ``failure.example`` holds the details of a failed probe, such as its start.
 """
 
 import msgspec
@@ -34,7 +34,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
     def record_first_failure(self, votes: ServiceVotes, failure: Failure) -> None:
         """Keep a planned probe's failure that follows a success in ``isolated``, unless it is part of a past outage."""
         # The timeouts of an outage still arrive after the successes that ended it.
-        is_of_outage = failure.example.at < votes.history.recorded_until or _follows_failure(votes, failure)
+        last_outage_ended_at = votes.history.recorded_until
+        is_of_outage = failure.example.at < last_outage_ended_at or _follows_failure(votes, failure)
         if self.isolated is None and not is_of_outage:
             self.isolated = failure
 
@@ -43,7 +44,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
         ended = []
         alert = self.alert
         if alert and self.test.is_clean(quiet_seconds=now - alert.counts.last_failure_at):
-            alert.end(Signal.RECOVERED, alert.counts.last_failure_at, RECOVERED)
+            ended_at = alert.counts.last_failure_at
+            alert.end(Signal.RECOVERED, ended_at, RECOVERED)
             ended.append(alert)
             self.reset()
 
@@ -68,6 +70,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
             self._report(votes, severity, "burn_rate", key)
 
     def _count(self, votes: ServiceVotes, failure: Failure, target: Target) -> None:
+        """Add an isolated failure to the test, and open or raise the alert if the evidence is strong enough."""
         service = votes.service
         allowed_ratio = 1.0 - service.objective
         evidence = self.test.add_failure(failure.example.at, failure.location, allowed_ratio)
@@ -85,13 +88,16 @@ class ChronicRule(msgspec.Struct, array_like=True):
             if self.alert is None:
                 first, *later = self.test.failures
                 self.alert = votes.new_alert("chronic", first.at)
+                # The alert starts at the first failure, so the successes since then count among its attempts.
                 self.alert.counts.attempts += sum(each.successes_before for each in later)
             self._report(votes, "page" if deserves_page else "ticket", "chronic_failures", failure.target)
         self.apply_burn_rates(votes, failure.target)
 
     def _report(self, votes: ServiceVotes, severity: Severity, reason: str, key: TargetKey) -> None:
+        """Add the target to the alert, and fire it or raise it to a page. Create the alert if there is none."""
         if self.alert is None:
-            self.alert = votes.new_alert("chronic", votes.recent_failures[-1].example.at)
+            latest_failure = votes.recent_failures[-1]
+            self.alert = votes.new_alert("chronic", latest_failure.example.at)
         alert = self.alert
         votes.add_target(alert, key)
         if not alert.has_fired:
@@ -111,7 +117,8 @@ def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
     """
     timing = votes.results.timing(failure.target.check)
     at = failure.example.at
-    # One and a half intervals reach back to the previous planned probe, but not to the one before it.
+    # One and a half intervals reach back to the previous planned probe, but not to the one before it. A probe that
+    # began more than a timeout earlier had ended before this one began, so its result was not out of order.
     since = at - min(1.5 * timing.interval_seconds, timing.timeout_seconds)
     return any(
         other.is_planned and other.target == failure.target and since <= other.example.at < at
@@ -124,12 +131,13 @@ def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> fl
     timing = votes.results.timing(failure.target.check)
     target = votes.results.get(failure.target)
     vote = target.votes.get(failure.location) if target else None
-    # The location has had no success since the failure. Its next probe, or the other locations, may still confirm an
-    # outage, so wait for as long as its vote stays valid.
+    # If the location has had no success since the failure, its next probe or the other locations may still confirm an
+    # outage. Then wait for as long as its vote stays valid, which is ``unknown_seconds``.
     if vote and vote.is_down:
         return timing.unknown_seconds
     seconds = min(votes.page_after(now), MIN_LOCATION_SECONDS)
-    # Another target that failed recently is not up again. Its retry may take until its timeout to show an outage.
+    # The suspects are the targets that failed recently. If one is not up again, its retry may take until its timeout
+    # to show an outage.
     if any(suspect.up_since is None for suspect in votes.suspects.values()):
         return max(seconds, 2 * timing.timeout_seconds + GRACE_SECONDS)
     return seconds

@@ -56,6 +56,7 @@ def affected_service(alert: Alert) -> AffectedService:
         state=state,
         scope=alert.scope,
         checks=checks,
+        # An outage is due to be announced once it has fired, and any other alert from the start.
         was_due=alert.has_fired or not is_outage,
         note=alert.note,
         since=alert.started_at,
@@ -77,7 +78,8 @@ def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
     scope = {}
     if len(alert.counts.locations) == 1:
         (scope["zone"],) = alert.counts.locations
-    scope |= alert.downtime.scope or {}
+    scope_of_failing_targets = alert.downtime.scope or {}
+    scope |= scope_of_failing_targets
     return RecordedOutage(
         id=f"{alert.started_at:.3f} {alert.kind} {alert.service}",
         service=alert.service,
@@ -86,6 +88,7 @@ def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
         incident=alert.incident_id,
         summary=how_it_fails([alert]),
         scope=scope,
+        # The hosts are kept so that the outage can be retracted if one of them had lost its network.
         hosts=tuple(alert.counts.failing_hosts) if alert.kind == "outage" else (),
         is_blip=alert.end_reason == BLIP,
         is_ongoing=alert.ended_at is None and alert.recovered_at is None,
@@ -97,7 +100,7 @@ def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
     services = tuple(alert.service for alert in alerts)
     return IncidentDetails(
         source=Source.CHECKS,
-        scope={"service": services[0]},
+        scope={"service": services[0]},  # a scope can name only one; ``services`` lists them all
         operations=("read",),
         side="client",
         first_failure_at=min(alert.started_at for alert in alerts),
@@ -151,9 +154,12 @@ class IncidentWriter:
         evidence = self._evidence(everything)
         reasons = total_counts(alert.counts.reasons for alert in everything)
         phase_counts = total_counts(alert.counts.phases for alert in everything)
+        # A phase is the step at which a probe failed. The counts use "" for an unknown one, and the breakdown None.
         phases: dict[str | None, int] = {phase or None: count for phase, count in phase_counts.items()}
+        # An alert has a ``location`` only if the problem is that this location cannot reach the service.
+        is_about_location = bool(subjects[0].location)
         breakdown = FailureBreakdown(
-            kind="observer_zone" if subjects[0].location else "service",
+            kind="observer_zone" if is_about_location else "service",
             failures=evidence.failures,
             wrong=sum(alert.counts.wrong_responses for alert in everything),
             phases=phases,
@@ -163,6 +169,8 @@ class IncidentWriter:
         services = tuple(alert.service for alert in everything)
         checks = tuple(sorted({check for alert in everything for check in alert.counts.checks}))
         succeeding_hosts = {host for alert in everything for host in alert.counts.succeeding_hosts}
+        # These fields also describe database incidents. For checks, ``endpoints`` holds the names of the checks,
+        # ``tables`` holds the services, and the operations are fixed values.
         details = IncidentDetails(
             source=Source.CHECKS,
             scope=scope,
@@ -182,7 +190,8 @@ class IncidentWriter:
             cause=cause.service if cause else None,
             affected=tuple(self.part_of(alert) for alert in everything),
         )
-        if not alerts:
+        has_ended = not alerts
+        if has_ended:
             details["recovery"] = _recovery(ended)
         return details
 
@@ -195,6 +204,7 @@ class IncidentWriter:
             affected_service(alert),
             summary=how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
+            # A service that only one location cannot reach is not down.
             downtime_seconds=None if alert.location else alert.downtime_seconds(self._now()),
             failures=counts.failures,
             attempts=counts.attempts,
@@ -234,6 +244,7 @@ class IncidentWriter:
     def _evidence(self, alerts: Sequence[Alert]) -> IncidentEvidence:
         failures = sum(alert.counts.failures for alert in alerts)
         attempts = sum(alert.counts.attempts for alert in alerts)
+        # The confidence interval of the share of attempts that fail.
         low, high = jeffreys_interval(failures, attempts) if attempts else (0.0, 0.0)
         return IncidentEvidence(
             failures=failures,
@@ -254,7 +265,8 @@ class IncidentWriter:
         # The service is not configured, so the rate of its probes is unknown. Its budget is estimated in time.
         lasted_seconds = max(0.0, counts.last_failure_at - alert.started_at)
         failing_seconds = lasted_seconds * counts.failures / max(1, counts.attempts)
-        allowed_seconds = max(1e-12, self._objective.allowed(alert.service)) * BUDGET_SECONDS
+        allowed_ratio = max(1e-12, self._objective.allowed(alert.service))  # an objective of 100 % allows 0
+        allowed_seconds = allowed_ratio * BUDGET_SECONDS
         return failing_seconds / allowed_seconds
 
 
@@ -272,7 +284,8 @@ def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:
 
 def _quiet_seconds(alert: Alert) -> float:
     """Return for how long the service is known to have gone without a failure when its alert ended."""
-    # Here ended_at is the start of the recovery, after which the service had to work for recovery_seconds.
+    # If an alert fired and then recovered, its ended_at is only the start of the recovery. The service then had to
+    # work for recovery_seconds.
     if alert.has_fired and alert.end_reason == RECOVERED:
         return alert.recovery_seconds
     return max(0.0, (alert.ended_at or NEVER) - alert.counts.last_failure_at)

@@ -14,13 +14,17 @@ from fivenines_core.wire.steps import decode_steps
 
 
 def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[Failure]:
-    """Return the failures in a reading that arrived at ``now``, in the order of their probes."""
+    """Return the failures in a reading that arrived at ``now``, in the order of their probes.
+
+    ``subject`` names the check, address and location that the reading is about, and ``host`` is the canary's host.
+    """
     # Despite its name, reading.failures also holds successes that came with a warning or with step times.
     observations = [observation for observation in reading.failures if observation.outcome.is_bad]
     if not observations:
         observations = _without_details(reading)
     observations.sort(key=lambda observation: observation.at)
-    # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure.
+    # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure. Only the
+    # planned probes are reported at the level ``ATTEMPT``.
     is_planned = reading.series.level is Level.ATTEMPT
     return [_to_failure(observation, subject, host, now, is_planned=is_planned) for observation in observations]
 
@@ -55,7 +59,7 @@ def _to_failure(observation: Observation, subject: Subject, host: str, now: floa
         at=started_at,
         host=host,
         reason=observation.reason,
-        endpoint=subject.check,
+        endpoint=subject.check,  # for checks, this field holds the name of the check
         operation=str(observation.operation),
         request_id=observation.request_id,
         address=observation.address,

@@ -92,16 +92,20 @@ class UptimeRecorder:
     # --- Watched time ---
 
     def record_report(self, at: float) -> None:
-        """Record that a canary has reported."""
+        """Record that a canary has reported. Reports at most ``BLIND_SECONDS`` apart join into one span."""
+        # The span runs from the start of this second to ``at``, rounded to the nearest second.
         insert(self.watched.running, float(floor(at)), whole_second(at), max_gap=BLIND_SECONDS)
 
     def record_result(self, service: str, check: str, at: float, now: float) -> None:
-        """Count a service as watched from a probe's start, ``at``, until the next result is overdue."""
+        """Count a service as watched from a probe's start, ``at``, until the next result is overdue.
+
+        ``now`` is when the result arrived. Call :meth:`record_report` first, so that ``running`` is not empty.
+        """
         settings = self._checks.get(check, UNLISTED_CHECK)
         running = self.watched.running
         running_since, _ = running[-1]
-        # The probe is from before the reports resumed. Its canary therefore went on probing while it could not deliver
-        # its results, and that time was watched too.
+        # If the probe is from before the reports resumed, its canary went on probing while it could not deliver its
+        # results. That time was watched too: until the check's next probe, but for at most ``INTERVAL_SECONDS``.
         if at < running_since:
             seconds = min(settings.interval_seconds, INTERVAL_SECONDS)
             insert(running, at, min(now, at + seconds), max_gap=BLIND_SECONDS)
@@ -122,7 +126,10 @@ class UptimeRecorder:
         start, end = span
         if at < start:
             return False
-        return at <= end or length(clip(self.watched.running, end, at)) <= BLIND_SECONDS
+        if at <= end:
+            return True
+        gap_seconds = length(clip(self.watched.running, end, at))
+        return gap_seconds <= BLIND_SECONDS
 
     # --- Outages ---
 
@@ -144,6 +151,7 @@ class UptimeRecorder:
         """
         known = (*open_outages, *self.outages.get(late.service, {}).values())
         overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
+        # An outage belongs to one incident, so the first match is taken. Open outages come first.
         incident = overlapping[0].incident if overlapping else None
         recorded = [stretch for outage in overlapping for stretch in outage.stretches]
         for stretch in late.stretches:
@@ -181,7 +189,8 @@ class UptimeRecorder:
         probes failed.
         """
         for outage in self._all_outages():
-            if any(cut_off.covers(host, outage.started_at) for host in outage.hosts):
+            began_in_cut_off = any(cut_off.covers(host, outage.started_at) for host in outage.hosts)
+            if began_in_cut_off:
                 real = tuple(stretch for stretch in outage.stretches if stretch.start >= cut_off.until)
                 self.record_outage(msgspec.structs.replace(outage, stretches=real))
 
@@ -190,14 +199,17 @@ class UptimeRecorder:
 
         Age is measured in the time for which canaries have run, so a clock that jumps ahead loses nothing.
         """
-        self.watched.keep(self._start_of_last(RETENTION_SECONDS), inf)
+        self.watched.keep(start=self._start_of_last(RETENTION_SECONDS), end=inf)
         oldest = self._start_of_last(MEMORY_SECONDS)
         for outage in self._all_outages():
             if outage.ended_at < oldest:
                 del self.outages[outage.service][outage.id]
 
     def _start_of_last(self, running_seconds: float) -> float:
-        """Return the time since which canaries have run for ``running_seconds`` in all, or ``NEVER`` if for less."""
+        """Return the time at which the last ``running_seconds`` of the canaries' running time began, skipping gaps.
+
+        If they have not run that long yet, return ``NEVER``, which is earlier than every real time.
+        """
         for start, end in reversed(self.watched.running):
             if end - start >= running_seconds:
                 return end - running_seconds
