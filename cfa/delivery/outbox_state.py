@@ -57,7 +57,8 @@ class OutboxState:
     async def waiting(self, destination: str) -> list[PendingNotification]:
         """Return a destination's pending notifications, with their times on the monotonic clock."""
         pending = []
-        for row in await self.store.run(self.store.waiting, destination):
+        rows = await self.store.run(self.store.waiting, destination)  # runs the query on the database's thread
+        for row in rows:
             if row.number not in self.waiting_times:
                 self.waiting_times[row.number] = self._on_monotonic_clock(row)
             times = self.waiting_times[row.number]
@@ -65,11 +66,12 @@ class OutboxState:
         return pending
 
     def _on_monotonic_clock(self, row: PendingNotification) -> WaitingTimes:
-        at = self.clock()
+        """Convert a row's stored times of day to the monotonic clock."""
+        time_of_day = self.clock()
         now = self.monotonic()
-        age = max(0.0, at - row.created_at)
-        wait = row.next_at - at
-        # No retry waits this long, so the clock was set back. The page must not wait for it to catch up.
+        age = max(0.0, time_of_day - row.created_at)
+        wait = row.next_at - time_of_day
+        # A wait longer than any retry's means that the clock was set back. A page must not wait for it to catch up.
         if wait > MAX_RETRY_AFTER_SECONDS:
             wait = 0.0
         return WaitingTimes(created_at=now - age, next_at=now + wait)

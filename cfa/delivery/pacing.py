@@ -72,7 +72,7 @@ class Pacer:
         ``busy`` holds the ids of the incidents with a delivery in flight. ``slow`` is the subset that has waited so
         long for a response that other messages should no longer wait for it.
         """
-        backlogs = [backlog for name, backlog in _by_incident(waiting).items() if name not in busy]
+        backlogs = [backlog for incident_id, backlog in _by_incident(waiting).items() if incident_id not in busy]
         waits_for_retries = [_next_at(backlog) - now for backlog in backlogs if _next_at(backlog) > now]
         wait = min([MAX_POLL_SECONDS, *waits_for_retries])
         due = _due_backlogs(backlogs, now)
@@ -81,16 +81,21 @@ class Pacer:
 
         quota = self._remaining_quota(now)
         if quota <= 0:
-            return [], min(wait, self._send_times[0] + MINUTE - now)
+            quota_returns_at = self._send_times[0] + MINUTE
+            return [], min(wait, quota_returns_at - now)
 
+        # ``attempts`` counts a row's failed deliveries.
         is_catching_up = self._can_condense and any(pending.attempts for pending in waiting)
         if not self.is_batching:
             batches = self._catch_up_batches(due, backlogs) if is_catching_up else [_first_of(each) for each in due]
-            return batches[: int(min(quota, len(batches)))], wait
+            allowed_count = int(min(quota, len(batches)))  # the quota may be infinite
+            return batches[:allowed_count], wait
 
         # One message at a time, so that whatever arrives meanwhile is combined.
-        if any(name != self._drill_id and name not in slow for name in busy):
+        awaits_response = any(incident_id != self._drill_id and incident_id not in slow for incident_id in busy)
+        if awaits_response:
             return [], wait
+        # ``due`` holds a fire drill only if no real notification is due.
         if _is_fire_drill(due[0]):
             return [_first_of(due[0])], wait
         held_until = self._held_until(due, now)
@@ -98,7 +103,7 @@ class Pacer:
             return [], min(wait, held_until - now)
         # With only a rate limit, notifications go out singly for as long as the limit has room for all of them.
         if not self._group_seconds and len(due) <= quota and not is_catching_up:
-            return [_first_of(due[0])], 0.0
+            return [_first_of(due[0])], 0.0  # no wait, so that the next one can follow at once
         return [_together(due)], wait
 
     def _catch_up_batches(self, due: Sequence[Backlog], backlogs: Sequence[Backlog]) -> list[Batch]:
@@ -168,7 +173,10 @@ class Pacer:
 
 
 def _due_backlogs(backlogs: Sequence[Backlog], now: float) -> list[Backlog]:
-    """Return the backlogs to send now: those with an open page first, and those of ended incidents last."""
+    """Return the backlogs to send now: those with an open page first, and those of ended incidents last.
+
+    Fire drills are returned only if nothing else is due.
+    """
     due = [backlog for backlog in backlogs if _next_at(backlog) <= now]
     # If a retry without an open page is due, the open pages are sent too, even if their own retry is not due. Otherwise
     # a destination that works again could get a mere update before a page.
@@ -176,9 +184,12 @@ def _due_backlogs(backlogs: Sequence[Backlog], now: float) -> list[Backlog]:
     if is_lesser_retry_due:
         due = [backlog for backlog in backlogs if _next_at(backlog) <= now or _has_open_page(backlog)]
     real = [backlog for backlog in due if not _is_fire_drill(backlog)]
-    return sorted(
-        real or due, key=lambda backlog: (not _has_open_page(backlog), _has_ended(backlog), backlog[0].number)
-    )
+    return sorted(real or due, key=_sending_order)
+
+
+def _sending_order(backlog: Backlog) -> tuple[bool, bool, int]:
+    """Return a sort key that puts open pages first and ended incidents last, and otherwise older rows first."""
+    return (not _has_open_page(backlog), _has_ended(backlog), backlog[0].number)
 
 
 def _next_at(backlog: Backlog) -> float:
@@ -206,6 +217,7 @@ def _has_ended(backlog: Backlog) -> bool:
 
 
 def _has_page(rows: Iterable[PendingNotification]) -> bool:
+    """Return whether one of the rows is a page, which is a notification of the kind "trigger"."""
     return any(pending.notification.notify == "trigger" for pending in rows)
 
 
@@ -225,7 +237,7 @@ def _first_of(backlog: Backlog) -> Batch:
 
 
 def _together(backlogs: Sequence[Backlog]) -> Batch:
-    """Return the rows of these backlogs as one batch, with at most ``MAX_BATCH_SIZE`` rows for all recipients.
+    """Return the rows of these backlogs as one batch, up to the limit of ``MAX_BATCH_SIZE``.
 
     Rows that are left for only some recipients do not count towards the limit, so that retries to a broken recipient
     cannot crowd out new notifications.
@@ -241,5 +253,6 @@ def retry_at(*, attempts: int, now: float, jitter: float) -> float:
 
     ``jitter`` in [0, 1) shortens the delay by up to half, so that many notifications do not retry in step.
     """
-    wait = min(MAX_BACKOFF_SECONDS, BACKOFF_FIRST_SECONDS * 2.0 ** min(attempts - 1, 16))
+    doublings = min(attempts - 1, 16)  # capped so that the power cannot overflow
+    wait = min(MAX_BACKOFF_SECONDS, BACKOFF_FIRST_SECONDS * 2.0**doublings)
     return now + wait * (1.0 - 0.5 * jitter)

@@ -66,6 +66,7 @@ EVENTS: Mapping[tuple[PageState, PagerSignal], tuple[PagerEvent, ...]] = Mapping
         # A trigger for an open alert wakes nobody, and somebody may have acknowledged that alert in the pager. So the
         # alert is closed and opened again.
         (PageState.OPEN, PagerSignal.PAGE): (CLOSE_PAGE, OPEN_PAGE),
+        # Somebody was woken for this failure already, so a trigger that wakes nobody is enough.
         (PageState.OPEN, PagerSignal.PAGE_FOR_KNOWN_FAILURE): (OPEN_PAGE,),
         (PageState.OPEN, PagerSignal.RETURN): (UPDATE_PAGE,),
         (PageState.OPEN, PagerSignal.NEWS): (UPDATE_PAGE,),
@@ -89,6 +90,8 @@ def pager_events(
     """
     still_open = services_still_open(steps)
     if not still_open:
+        # Nothing stays open, so this message is normally an all-clear. But if the pager knew of no open alert
+        # (``record.open`` is empty), a ticket reports an outage that began and ended without the pager hearing of it.
         if record.open or kind != "ticket":
             return close_all(record.held)
         signal = PagerSignal.MISSED_OUTAGE
@@ -126,11 +129,13 @@ def _signal_of_update(reason: str, open_alerts: list[AlertStatus]) -> PagerSigna
 
 
 def _signal_of_page(record: Record, steps: Steps, alerts: Mapping[str, AlertStatus]) -> PagerSignal:
+    """Return PAGE if the message pages for any failure for which the pager has not woken somebody yet."""
     for service, step in steps.items():
-        told = record.open_alert(service)
+        told = record.open_alert(service)  # what the pager knows of this service's open alert, if it has one
+        has_own_page = step.kind == "trigger"
         # A page also lists the services whose return has had only an update so far, so it is their page too.
         is_unpaged_return = told is not None and told.stage == "returned" and step.stays_open
-        if (step.kind == "trigger" or is_unpaged_return) and not _has_woken_for(record, alerts[service]):
+        if (has_own_page or is_unpaged_return) and not _has_woken_for(record, alerts[service]):
             return PagerSignal.PAGE
     return PagerSignal.PAGE_FOR_KNOWN_FAILURE
 

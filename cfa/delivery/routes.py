@@ -1,4 +1,4 @@
-"""Choose the destinations that are owed an alert by the routes (pure).
+"""Choose the destinations of a page or a ticket, according to the configured routes (pure).
 
 An incident may affect several services, and each service's *part* of the incident is routed separately. Where ``part``
 is None, the incident is routed as a whole.
@@ -88,6 +88,7 @@ class Routes:
     @classmethod
     def everywhere(cls, names: Iterable[str]) -> "Routes":
         """Build a table that sends pages to every destination and tickets only to the log."""
+        # A webhook accepts only pages by default. The name stands in for its URL, so that each has its own address.
         return cls(
             {
                 name: Destination.model_construct(kind="log" if name == LOG_NAME else "webhook", url=name)
@@ -107,8 +108,8 @@ class Routes:
             return self.aliases.get(name)
         # An address is two hashes of the destination's settings, joined by a slash. The second ignores the folders of
         # the destination's files, so it still matches if they have moved, as in a restore from a backup.
-        _, _, digest = address.partition("/")
-        if self.addresses.get(name, "").endswith(digest):
+        _, _, second_hash = address.partition("/")
+        if self.addresses.get(name, "").endswith(second_hash):
             return self.aliases.get(name)
         return None
 
@@ -129,7 +130,7 @@ class Routes:
         return tuple(destinations)
 
     def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
-        """Leave out the teams that no route names, unless a page would then reach nothing but the log."""
+        """Leave out the *idle* team destinations, those that no route names, unless a page would reach only the log."""
         others = [name for name in names if name not in self._of_teams_without_route]
         reaches_somebody = any(name != LOG_NAME for name in others)
         return others if reaches_somebody or severity == "ticket" else names
@@ -137,10 +138,12 @@ class Routes:
     def _chosen_by_routes(
         self, names: list[str], incident: Incident, severity: NotifiedSeverity, part: AffectedService | None
     ) -> list[str]:
+        """Return those of the ``names`` to which the routes send the incident. The log is always kept."""
         if not self._routes:
             return names
         matching = [route for route in self._routes if _matches(route, incident, severity, part)]
         if matching or severity == "ticket":
+            # A ticket that matches no route goes only to the log.
             chosen = {name for route in matching for name in route.to}
         else:
             # A page without a route must not be lost, so it goes to everybody. Destinations that only escalations name
@@ -156,7 +159,8 @@ class Routes:
         """
         if name not in self._with_ticket_hours or not _can_wait(incident):
             return []
-        own_names = {each for each in self.accepting("ticket") if self.aliases[each] == name}
+        # A route may refer to this destination by any of the names that share its address.
+        own_names = {alias for alias in self.accepting("ticket") if self.aliases[alias] == name}
         hours = []
         for route in self._routes:
             if own_names.isdisjoint(route.to) or not _matches(route, incident, "ticket", part):
@@ -168,7 +172,7 @@ class Routes:
 
     def accepting(self, severity: NotifiedSeverity) -> list[str]:
         """Return all names of the destinations that accept a severity."""
-        return [name for name, each in self._configured.items() if severity in each.accepted_severities]
+        return [name for name, settings in self._configured.items() if severity in settings.accepted_severities]
 
 
 def _can_wait(incident: Incident) -> bool:
@@ -184,7 +188,7 @@ def _can_wait(incident: Incident) -> bool:
 def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, part: AffectedService | None) -> bool:
     if route.severities and severity not in route.severities:
         return False
-    # A fire drill tests the way of a real page, so it is routed like one.
+    # A fire drill (``is_test``) must reach the same people as a real page, so it takes the category of an outage.
     category = "availability" if incident.is_test else incident.category
     if route.categories and category not in route.categories:
         return False
@@ -194,6 +198,7 @@ def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, part:
             return False
         if "*" not in values and scope[key] not in values:
             return False
+    # Despite its name, ``route.tables`` lists services as well as database tables.
     return concerns(route.tables, incident, part)
 
 
@@ -206,7 +211,7 @@ def concerns(names: Sequence[str], incident: Incident, part: AffectedService | N
         return True
     tables = {_scope(incident, part).get("table", "")}
     if part is None:
-        tables.update(incident.blast_radius.tables)
+        tables.update(incident.blast_radius.tables)  # everything that the incident affects
     services = {owner_of(table) for table in tables}  # the table shop/checkout belongs to the service shop
     return any(name in tables or name in services for name in names)
 

@@ -3,6 +3,9 @@
 An incident has one *alert* for each affected service. ``steps`` says, by service, what this message does for the
 destination: ``step.kind`` is set if there is news of the service, and ``step.told`` is what the destination knows of
 its alert afterwards (None if it has never heard of it). A message of the kind ``trigger`` is a page.
+
+``context.tracked`` holds the incident that the message is about, with its alerts and its *parts* by service. A part
+describes how one service fails.
 """
 
 from dataclasses import replace
@@ -44,7 +47,8 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
     for service, alert in context.tracked.alerts.items():
         # Two kinds of service are shown even without news, because they help to understand the failure: the incident's
         # cause, and the destination's own services that are down but not yet for long enough to page.
-        is_own_and_pending = service in context.routings and alert.phase == "pending"
+        is_routed_here = service in context.routings
+        is_own_and_pending = is_routed_here and alert.phase == "pending"
         if (is_own_and_pending or service == incident.cause) and not alert.muted_by:
             shown.add(service)
 
@@ -62,9 +66,10 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
         if is_shown:
             shown.add(service)
 
+    with_shown_services_only = narrowed(incident, shown, context.at)
     acknowledged = _acknowledgement_here(context, steps)
     return replace(
-        narrowed(incident, shown, context.at),
+        with_shown_services_only,
         acknowledged_at=acknowledged.acknowledged_at if acknowledged else None,
         acknowledged_by=acknowledged.acknowledged_by if acknowledged else None,
     )
@@ -94,17 +99,21 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
     parts = context.tracked.parts
     ended = [service for service in steps if service in alerts and alerts[service].phase == "ended"]
 
-    # Every service that the destination had heard of was taken out of the incident as a false alarm, raised while the
-    # central fivenines machine had lost its own network. So the incident is shown as last sent, but closed.
-    last = context.record.last
-    if last and not any(steps[service].told for service in ended):
-        return close_incident(last.incident, context.at, CENTRE_CUT_OFF).incident
+    # If the destination has heard of none of the ended services, then those that it did hear of are no longer in the
+    # incident. They were taken out as a false alarm, raised while the central fivenines machine had lost its own
+    # network. The incident is then shown as it was last sent, but closed.
+    last_message = context.record.last
+    if last_message and not any(steps[service].told for service in ended):
+        return close_incident(last_message.incident, context.at, CENTRE_CUT_OFF).incident
 
+    # The services with news are those that end now. If none has news, all ended services count.
     ending_now = [service for service in ended if steps[service].kind] or ended
+    # This set holds True if one of them has recovered, and False if one was closed without a recovery.
     recovery_states = {parts[service].has_recovered for service in ending_now if service in parts}
     shown = set()
     for service in ended:
         was_muted_throughout = steps[service].told is None and alerts[service].muted_by
-        if service in parts and parts[service].has_recovered in recovery_states and not was_muted_throughout:
+        has_ended_alike = service in parts and parts[service].has_recovered in recovery_states
+        if has_ended_alike and not was_muted_throughout:
             shown.add(service)
     return narrowed(incident, shown, context.at)

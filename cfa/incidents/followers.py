@@ -47,15 +47,20 @@ class Follower(NamedTuple):
 
         It does if a failure of the needed service explains the follower's failure, or if the needed service's next
         result may still show such a failure.
+
+        Suppose that the shop fails at 02:00 in the database's window, and that the database's ``lag_seconds`` is 60.
+        The shop is muted until 02:01, unless the database is seen to be healthy first. If the database begins to fail
+        by 02:01, the shop stays muted until the database has recovered, and then for its own ``page_after``.
         """
         lag = min(needed.lag_seconds, MAX_LAG_SECONDS)
         is_muted_already = window.id in self.alert.muted_by
 
         if self.alert.has_paged and not is_muted_already:
             # The follower has already paged, and maintenance that breaks the needed service later must not mute that
-            # page. So the needed service must still be failing, and must have begun no later than the follower. Up to
-            # ``lag`` later is accepted too, but only for a failure that began by the start of the window.
-            latest_start = max(self.failing_since, min(window.starts_at, self.failing_since + lag))
+            # page. So the needed service must still be failing, and must have failed first. A failure that showed up to
+            # ``lag`` after the follower's counts too, unless it began after the start of the window.
+            latest_start_with_lag = min(self.failing_since + lag, window.starts_at)
+            latest_start = max(self.failing_since, latest_start_with_lag)
             return any(start <= latest_start and at < end for start, end in needed.failures)
 
         # A failure of the needed service that began more than ``lag`` after the follower's is not the cause. Once the
@@ -64,14 +69,16 @@ class Follower(NamedTuple):
         needed_failed_until = max(ends, default=NEVER)
         if at < needed_failed_until:
             return True
-        # The needed service is back, and the follower gets its page_after to reconnect.
-        if needed_failed_until > window.starts_at and not self.outlasts(needed_failed_until):
+        # If the needed service has recovered during the window, the follower gets its page_after to reconnect.
+        has_recovered_in_window = needed_failed_until > window.starts_at
+        if has_recovered_in_window and not self.outlasts(needed_failed_until):
             return True
 
         # The needed service may be probed less often, so that its failure is yet to be seen.
         began_in_window = window.starts_at <= self.failing_since
         was_seen_healthy_since = needed.healthy_at > self.failing_since
-        return began_in_window and not was_seen_healthy_since and at < self.failing_since + lag
+        failure_may_still_show = at < self.failing_since + lag
+        return began_in_window and not was_seen_healthy_since and failure_may_still_show
 
 
 def needs_under(window: Mute, service: str, inventory: Inventory, region: str) -> list[str]:
@@ -81,8 +88,9 @@ def needs_under(window: Mute, service: str, inventory: Inventory, region: str) -
     """
     if window.kind != "maintenance":
         return []
+    # A window covers a service as a whole if it would mute a page about failing reads that names no check or zone.
     return sorted(
         needed
         for needed in inventory.dependencies_of(service)
-        if window.applies_to("page", ("read",), {"region": region, "service": needed})
+        if window.applies_to(severity="page", operations=("read",), full_scope={"region": region, "service": needed})
     )

@@ -66,7 +66,7 @@ class Incident(IncidentRecord):
     alerts: tuple[AlertStatus, ...] = ()
 
     def __post_init__(self) -> None:
-        # Incidents are loaded from snapshots, checkpoints and two tables. Converting here covers all of them.
+        # Older releases stored no source. It is inferred here, because incidents are loaded from several places.
         if self.source is Source.NOT_RECORDED:
             object.__setattr__(self, "source", infer_source(self))
 
@@ -110,9 +110,11 @@ class Incident(IncidentRecord):
         if ends_of_parts:
             ended_at = max(ends_of_parts)
         elif self.recovery is not None and self.recovery.successes:
+            # Requests have succeeded since the last failure, so that failure marks the end.
             ended_at = self.recovery.last_failure_at
         else:
             ended_at = self.closed_at
+        # Keep the end between the first failure and the closing.
         return max(self.first_failure_at, min(ended_at, self.closed_at))
 
     @property
@@ -151,7 +153,8 @@ class Incident(IncidentRecord):
     @property
     def is_about_services(self) -> bool:
         """True if only the user's own services fail, rather than a DynamoDB store or the monitoring."""
-        return "service" in self.scope or are_only_checks(self.blast_radius.operations)
+        affected_operations = self.blast_radius.operations
+        return "service" in self.scope or are_only_checks(affected_operations)
 
     @property
     def is_about_delivery(self) -> bool:
@@ -212,11 +215,11 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
 
 
 def _alert_of_whole(incident: Incident) -> AlertStatus:
-    alert = _derived_alert(incident, None)
-    # Each update in the timeline counts as a change that destinations are told of. Most kinds of trouble (problems of
-    # fivenines itself) are announced only once, so their updates are not counted.
+    alert = _derived_alert(incident, part=None)
+    # Most kinds of trouble (problems of fivenines itself) are announced only once, so their updates are not counted.
     if incident.trouble and not incident.trouble.notifies_each_report:
         return alert
+    # Otherwise each update counts as a change that destinations are told of, unless it only records statistics.
     for entry in incident.timeline:
         if entry.event == "updated" and entry.reason != FIGURES:
             alert = alert.with_change(entry.reason)
@@ -225,10 +228,10 @@ def _alert_of_whole(incident: Incident) -> AlertStatus:
 
 def _alert_of_part(incident: Incident, part: AffectedService) -> AlertStatus:
     alert = _derived_alert(incident, part)
+    # ``was_due`` becomes true once the service has been down long enough to page (its ``page_after``).
     if part.was_due:
         return alert
-    # ``was_due`` is false until the service has been down long enough to page (its ``page_after``). Any page or
-    # acknowledgement that the incident has so far belongs to another service.
+    # Until then, any page or acknowledgement that the incident has belongs to another service.
     return replace(alert, pages=0, paged_for=None, acknowledged_at=None, acknowledged_by=None)
 
 
@@ -262,9 +265,10 @@ def _phase_of(incident: Incident, part: AffectedService | None) -> Phase:
 
 
 def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Incident:
-    """Return the incident with up-to-date statistics, by looking up its id in ``current``.
+    """Return the incident's version in ``current``, which holds incidents by id with up-to-date statistics.
 
-    If the incident or one of its parts has another state in ``current``, the incident is returned unchanged.
+    Only the statistics are wanted. So if the state of the incident or of a part differs in that version, the given
+    incident is returned instead.
     """
     newer = current.get(incident.id, incident)
     if newer.state == incident.state and _states_of_parts(newer) == _states_of_parts(incident):
@@ -282,6 +286,7 @@ def outages_in(episode: Episode | Incident, service: str | None = None) -> list[
         return []
     ended_at = episode.ended_at or episode.closed_at
     part = _part_of(episode, service)
+    # An ``Episode`` is always an earlier one. If it has parts but none for this service, the service joined later.
     joined_in_later_episode = isinstance(episode, Episode) and service and episode.affected and part is None
     if joined_in_later_episode:
         return []

@@ -56,18 +56,23 @@ def service_detail(
     Of the components with request counters, only the worst ``limit`` are listed. ``blips`` are the service's outages
     that ended too soon to page.
     """
-    row = board.row(number)
+    row = board.row(number)  # the service's entry in the list of services, which the detail view extends
+    # ``of_cell`` and ``of_subject`` give the number of the service that owns each cell and each subject.
     cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
-    matrix = evaluator.statistics.matrix.view(board.at, 1 - row.objective, cells)
+    allowed_failure_ratio = 1 - row.objective
+    matrix = evaluator.statistics.matrix.view(board.at, allowed_failure_ratio, cells)
     subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
     components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, subjects, limit)]
+    # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
+    current_components = [each for each in components if f"endpoint={each.scope.get('endpoint')}" not in removed]
+    counts_by_window = board.counts[:, number]
     return ServiceDetail(
         **msgspec.structs.asdict(row),
         at=board.at,
-        windows=windows_view(board.counts[:, number]),
+        windows=windows_view(counts_by_window),
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
-        parts=[component for component in components if f"endpoint={component.scope.get('endpoint')}" not in removed],
+        parts=current_components,
         parts_omitted=len(subjects) - len(subjects[:limit]),
         zones=list(_zones(evaluator, catalogue, number, board.at)) if row.kind == "store" else [],
         checks=list(_checks(evaluator, row.name, board.at)),
@@ -78,6 +83,7 @@ def service_detail(
 
 
 def _blip(blip: Incident, inventory: Inventory) -> Blip:
+    """Return the summary of a blip. A blip is about a single service, so ``affected`` has at most one entry."""
     return Blip(
         id=blip.id,
         title=title_of(blip, inventory),
@@ -91,8 +97,9 @@ def _blip(blip: Incident, inventory: Inventory) -> Blip:
 def _zones(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int, at: float) -> Iterator[ZoneCell]:
     """Yield the last minute's probes by endpoint and by the zone that served them, where that is known."""
     statistics = evaluator.statistics
-    end = (int(at) // 10 + 1) * 10  # the finest counts are kept in slots of ten seconds
-    last_minute = range(end - 60, end, 60)
+    # The finest counts are kept in slots of ten seconds. The minute ends with the current slot.
+    end = (int(at) // 10 + 1) * 10
+    last_minute = range(end - 60, end, 60)  # a single step of 60 s, so there is a single row of counts below
     for scope_number in _own_scopes(evaluator, catalogue, number):
         node = statistics.cube.nodes[scope_number]
         kind, _ = node
@@ -100,29 +107,35 @@ def _zones(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int, at: f
             continue
         (counts,) = statistics.windows.counts_by_step([scope_number], last_minute)
         good, bad = counts[GOOD_AND_BAD].tolist()
-        verdict = str(cell_verdict(good, bad, statistics.allowed(scope_number)))
+        allowed_failure_ratio = statistics.allowed(scope_number)
+        verdict = str(cell_verdict(good, bad, allowed_failure_ratio))
         yield ZoneCell(**scope_of(node), good=good, bad=bad, verdict=verdict)
 
 
 def _latest_results(evaluator: Evaluator, service: str, at: float) -> dict[str, dict[str, CheckResult]]:
     """Return the latest result of each of a service's checks from each location, at its worst address."""
     latest: dict[str, dict[str, CheckResult]] = defaultdict(dict)
-    if evaluator.checks.status(service, at) is None:
+    has_results = evaluator.checks.status(service, at) is not None
+    if not has_results:
         return latest
     results = evaluator.checks.monitor(service).results
     # A target is one address of one check, and a vote is one location's latest view of that target.
     for key, target in results.targets():
         for location, vote in target.votes.items():
-            if at - vote.last_at > results.timing(key.check).unknown_seconds:
+            is_stale = at - vote.last_at > results.timing(key.check).unknown_seconds
+            if is_stale:
                 state = "unknown"
             else:
                 state = "failing" if vote.is_down else "ok"
             result = CheckResult(location=location, state=state, at=vote.last_at)
-            at_other_address = latest[key.check].get(location, result)
-            latest[key.check][location] = max(
-                result, at_other_address, key=lambda each: (RESULTS.index(each.state), each.at)
-            )
+            worst_so_far = latest[key.check].get(location, result)
+            latest[key.check][location] = _worse_of(result, worst_so_far)
     return latest
+
+
+def _worse_of(first: CheckResult, second: CheckResult) -> CheckResult:
+    """Return the result whose state comes later in ``RESULTS``, or the newer one if their states are the same."""
+    return max(first, second, key=lambda result: (RESULTS.index(result.state), result.at))
 
 
 def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[Check]:
@@ -132,6 +145,7 @@ def _checks(evaluator: Evaluator, name: str, at: float) -> Iterator[Check]:
         return
     latest = _latest_results(evaluator, name, at)
     for check in service.checks.values():
+        # Only a journey, a check that consists of several steps, has runs.
         run = evaluator.checks.journey_runs.latest(check.id)
         yield Check(
             id=check.id,
@@ -159,8 +173,9 @@ def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) 
 
 def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
     """Yield the service's own probed endpoints, addresses, tables and zones."""
+    # The store is the catch-all service for database tables.
     is_store = catalogue.numbers.get(catalogue.store) == number
-    # The store is the catch-all service for database tables. For a check, a "router" is the address that was probed.
+    # For a check, a "router" is the address that was probed. A "zone_service" is one service within one zone.
     shown_kinds = ("endpoint", "router", "table", "zone" if is_store else "zone_service")
     for scope_number in _own_scopes(evaluator, catalogue, number):
         node = evaluator.statistics.cube.nodes[scope_number]

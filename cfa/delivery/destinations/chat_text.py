@@ -18,7 +18,11 @@ from cfa.delivery.destinations.layout import SYMBOLS, Entry, Tone, digest_headli
 from cfa.messages.message import Link
 
 _MARKDOWN = re.compile(r"[\\`*_~|\[\]<>#{}]|^[-+]|&(?=#?\w+;)|:(?=//|(?!\d\d:)[\w+-]+:)")
-"""Characters that begin formatting, a list, an entity, a link or an emoji. A time such as 09:00:02 is no emoji."""
+"""Characters that begin formatting, a list, an entity, a link or an emoji. A time such as 09:00:02 is no emoji.
+
+The alternatives, in order: a formatting character anywhere; ``-`` or ``+`` at the start; the ``&`` of an entity such as
+``&amp;``; and the colon of ``://``, or the first colon of an emoji such as ``:fire:``.
+"""
 
 
 def utf16_length(text: str) -> int:
@@ -28,7 +32,7 @@ def utf16_length(text: str) -> int:
 
 def json_length(text: str) -> int:
     """Return the size of the text inside a JSON request, which is at least its size in UTF-8."""
-    return len(json.dumps(text)) - 2
+    return len(json.dumps(text)) - 2  # without the enclosing quotes
 
 
 def without_mentions(text: str) -> str:
@@ -40,9 +44,9 @@ def without_mentions(text: str) -> str:
 class Dialect:
     """The markup and the length limit of a service.
 
-    ``markdown_link`` is the template of a link if the service reads Markdown. If it is empty, the text is plain and
-    Apprise converts it. With ``has_title``, the first line is sent as a title, which does not count towards
-    ``max_length``. With ``has_symbols``, the first line begins with a coloured circle.
+    ``markdown_link`` is the template of a link, and also says whether the service reads Markdown at all. If it is
+    empty, the text is plain and Apprise converts it. With ``has_title``, the first line is sent as a title, which does
+    not count towards ``max_length``. With ``has_symbols``, the first line begins with a coloured circle.
     """
 
     max_length: int
@@ -54,7 +58,9 @@ class Dialect:
 
     def escape(self, text: str) -> str:
         """Return a line in which nothing is markup or a mention."""
-        return without_mentions(_MARKDOWN.sub(r"\\\g<0>", text) if self.markdown_link else text)
+        if self.markdown_link:
+            text = _MARKDOWN.sub(r"\\\g<0>", text)  # put a backslash before each match
+        return without_mentions(text)
 
     def bold(self, text: str) -> str:
         """Escape a line, and make it bold if the service can."""
@@ -129,7 +135,7 @@ def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
     for line in (message.lead, *rows, *facts):
         yield from _cut(line, dialect.escape, dialect)
     for link in message.links:
-        yield from _cut(dialect.link(link), str, dialect)
+        yield from _cut(dialect.link(link), _unchanged, dialect)
 
 
 def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
@@ -138,8 +144,13 @@ def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
         if number > 0 and dialect.newline == "\n":
             yield ""
         yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
-        yield from _cut(entry.message.brief, dialect.escape, dialect)
-        yield from _cut(dialect.link(entry.message.link), str, dialect)
+        yield from _cut(entry.message.brief, dialect.escape, dialect)  # the lead, and any further services
+        yield from _cut(dialect.link(entry.message.link), _unchanged, dialect)
+
+
+def _unchanged(line: str) -> str:
+    """Return a line as it is. This is the ``render`` of a link, which is formatted already."""
+    return line
 
 
 def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[str]:
@@ -162,19 +173,21 @@ def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[
 def _longest_fitting_start(line: str, render: Callable[[str], str], dialect: Dialect) -> int:
     """Return how many of a line's first characters fit the limit once they are rendered, but at least one."""
     sizes = range(1, len(line))
-    return max(1, bisect_right(sizes, dialect.max_length, key=lambda size: dialect.length(render(line[:size]))))
+    # A binary search counts the sizes that fit. Since the sizes are 1, 2, 3, ..., that count is also the largest one.
+    largest_size = bisect_right(sizes, dialect.max_length, key=lambda size: dialect.length(render(line[:size])))
+    return max(1, largest_size)
 
 
 def _posts(entries: Sequence[Entry], lines: Iterator[str], dialect: Dialect) -> list[Post]:
     """Pack the lines about some notifications into as few posts as possible."""
-    bodies = [next(lines)]
+    bodies = [next(lines)]  # every message has at least one line
     for line in lines:
         joined = f"{bodies[-1]}{dialect.newline}{line}"
         if dialect.fits(joined):
             bodies[-1] = joined
         else:
             bodies.append(line)
-    headline = digest_headline(entries)
+    headline = digest_headline(entries)  # the most urgent entry, which gives every post its title, tone and link
     return [
         Post(
             title=without_mentions(_first_line(headline, dialect)) if dialect.has_title else "",

@@ -42,6 +42,7 @@ def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
     of that alert's alias. ``dedup_prefix`` keeps apart the aliases of regions that share an Opsgenie account.
     """
     notification = entry.notification
+    # A message's ``text`` is all of it: its ``first_line`` and its ``body``.
     note = _escape(entry.message.text, MAX_DESCRIPTION_CHARS)
     requests = []
     for action, suffix in notification.events:
@@ -49,14 +50,15 @@ def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
         if action == "trigger":
             title = _escape(entry.message.first_line, MAX_MESSAGE_CHARS)
             description = _escape(entry.message.body, MAX_DESCRIPTION_CHARS)
+            # An outage that is already over must wake nobody.
             is_urgent = suffix == PAGE_SUFFIX and not notification.is_end
             requests.append(AlertRequest("create", alias, description, title, is_urgent))
         elif action == "resolve":
             requests.append(AlertRequest("close", alias, note))
-        else:
+        else:  # "update"
             requests.append(AlertRequest("notes", alias, note))
             if notification.incident.acknowledged_at is not None:
-                requests.append(AlertRequest("acknowledge", alias, ""))
+                requests.append(AlertRequest("acknowledge", alias, text=""))
     return requests
 
 
@@ -69,4 +71,5 @@ def _escape(text: str, max_chars: int) -> str:
             return escaped
         # Escaping turns one character into at most five, so removing a fifth of the excess never removes too much. The
         # loop repeats until the text fits.
-        text = shorten(text, len(text) - max(1, excess // len("&amp;")))
+        chars_to_remove = max(1, excess // len("&amp;"))
+        text = shorten(text, len(text) - chars_to_remove)

@@ -42,10 +42,10 @@ class Group(msgspec.Struct):
         for alert in alerts:
             alert.incident_id = self.incident.id
             if previous := ended.pop(alert.service, None):
-                alert.continue_from(previous)
+                alert.continue_from(previous)  # carries over the earlier outages and their downtime
         self.ended = list(ended.values())
         open_alerts = members.setdefault(self.incident.id, [])
-        open_alerts += alerts
+        open_alerts.extend(alerts)
         return open_alerts
 
 

@@ -5,6 +5,8 @@ latest results for a target, either of a whole location or of one of its hosts.
 
 The ticket opens once one of the location's hosts has failed for the service's ``page_after``, but at least 30 s, while
 the service works elsewhere. It ends once the recovery is confirmed on all of the location's hosts.
+
+Throughout, ``votes`` holds all results of the one service, and creates and updates its alerts.
 """
 
 import msgspec
@@ -26,7 +28,8 @@ class LocationRule(msgspec.Struct, array_like=True):
     def follow_target(self, votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> None:
         """Open or continue an alert for each location with a host that fails at a target that is up."""
         # Unless the service is known to work elsewhere, the failure is an outage, or may yet become one.
-        if target.is_down or target.up_since is None:
+        is_target_up = not target.is_down and target.up_since is not None
+        if not is_target_up:
             return
         for location, vote in target.votes.items():
             for host in vote.host_votes:
@@ -38,14 +41,19 @@ class LocationRule(msgspec.Struct, array_like=True):
     ) -> None:
         """Add a failing host to its location's alert, and fire the alert once the host has failed for long enough."""
         # The host's failures do not count if they came during an outage, or before an operator resolved the ticket.
-        since = max(host.failing_since, target.down_until, votes.history.counted_from)
-        if host.failed_at <= since or not votes.is_current(key.check, host.failed_at, now):
+        outage_ended_at = target.down_until
+        dealt_with_until = votes.history.counted_from  # by a page, or by an operator
+        since = max(host.failing_since, outage_ended_at, dealt_with_until)
+        if host.failed_at <= since:
+            return
+        # A failure that is reported long after it happened says nothing about the present.
+        if not votes.is_current(key.check, host.failed_at, now):
             return
         if location not in self.alerts:
-            self.alerts[location] = votes.new_alert("location", since, location)
+            self.alerts[location] = votes.new_alert(kind="location", started_at=since, location=location)
         alert = self.alerts[location]
         votes.add_target(alert, key)
-        alert.signal(Signal.DOWN)
+        alert.signal(Signal.DOWN)  # a new alert becomes pending, which notifies nobody yet
 
         has_lasted = host.failed_at - since >= max(MIN_LOCATION_SECONDS, votes.page_after(now))
         if alert.has_fired or not has_lasted:
@@ -53,12 +61,15 @@ class LocationRule(msgspec.Struct, array_like=True):
         # After a gap in reporting, other locations may have failures that they have yet to deliver. Only a recent
         # success shows that the service works elsewhere.
         timing = votes.results.timing(key.check)
-        if not _has_succeeded(target, since=max(since, now - timing.overdue_seconds)):
+        recent_from = max(since, now - timing.overdue_seconds)
+        if not _has_succeeded(target, since=recent_from):
             return
-        if target.votes[location].outvotes(host, timing, votes.environment.attendance.is_host_living):
+        is_still_reporting = votes.environment.attendance.is_host_living
+        another_host_succeeds = target.votes[location].outvotes(host, timing, is_still_reporting)
+        if another_host_succeeds:
             # The remark appears in the ticket, and points to the host rather than to the whole location.
             alert.note = f"host {host.host} fails, but another host in {location} succeeds"
-        votes.fire(alert, "minority_of_locations")
+        votes.fire(alert, reason="minority_of_locations")
 
     def evaluate(self, votes: ServiceVotes, now: float) -> list[Alert]:
         """End the alerts that are over, and return them."""
@@ -90,11 +101,11 @@ def _end_if_over(votes: ServiceVotes, alert: Alert, now: float) -> None:
     alert.is_failing = not all(host.is_up for host, _ in hosts)
     up_since = max(host.up_since for host, _ in hosts)
     if alert.has_fired:
-        attendance = votes.environment.attendance
+        attendance = votes.environment.attendance  # which hosts and locations are reporting, and since when
         if all(host.is_confirmed_up(timing, now, alert.location, attendance) for host, timing in hosts):
-            alert.end(Signal.RECOVERED, up_since, RECOVERED)
+            alert.end(Signal.RECOVERED, up_since, reason=RECOVERED)
         return
     # Nobody has been told yet. If the other locations now fail too, this one was merely the first to see an outage.
     has_become_outage = any(target.is_down for target in targets.values())
     if has_become_outage or not alert.is_failing:
-        alert.end(Signal.UP, up_since, RECOVERED)
+        alert.end(Signal.UP, up_since, reason=RECOVERED)  # UP ends an alert that has not fired

@@ -83,14 +83,14 @@ class RecentResults(msgspec.Struct):
         In the last three spans of ``span_seconds``, at least four probes and 5 % of all probes must have failed, and
         each span must hold a failure.
         """
-        now = floor(at)
-        recent = [counts for counts in self.seconds if 0 <= now - counts.second < SPANS * span_seconds]
+        this_second = floor(at)
+        recent = [counts for counts in self.seconds if 0 <= this_second - counts.second < SPANS * span_seconds]
         failures = sum(counts.failures for counts in recent)
         attempts = failures + sum(counts.successes for counts in recent)
         if failures < max(MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO * attempts):
             return None
         failed_seconds = [counts.second for counts in recent if counts.failures]
-        spans_with_failures = {(now - second) // span_seconds for second in failed_seconds}
+        spans_with_failures = {(this_second - second) // span_seconds for second in failed_seconds}
         if len(spans_with_failures) < SPANS:
             return None
         return min(failed_seconds)
@@ -124,7 +124,7 @@ class ChronicTest(msgspec.Struct, array_like=True):
 
     def add_failure(self, at: float, location: str, allowed: float) -> float:
         """Count a failure and return the evidence against the failure ratio ``allowed``."""
-        allowed = max(allowed, 1e-9)  # an objective of 100 % allows none
+        allowed = max(allowed, 1e-9)  # an objective of 100 % allows 0, by which the scores cannot be divided
         suspected_ratios = alternatives(allowed)
         old_scores = self.scores or [0.0] * len(suspected_ratios)
         self.scores = [
@@ -136,9 +136,10 @@ class ChronicTest(msgspec.Struct, array_like=True):
         return sum(self.scores) / len(self.scores)
 
     def failure_ratio(self, latest: int = KEPT_FAILURES) -> float:
-        """Return the failure ratio over the ``latest`` so many failures, or 0 if there are fewer than two.
+        """Return the failure ratio over the most recent failures, or 0 if there are fewer than two.
 
-        The first of these failures only marks the start of the period, and is not counted.
+        ``latest`` is how many failures to use. The first of them only marks the start of the period, and is not
+        counted.
         """
         after_first = self.failures[-latest:][1:]
         if not after_first:
@@ -147,14 +148,16 @@ class ChronicTest(msgspec.Struct, array_like=True):
         return len(after_first) / (len(after_first) + successes)
 
     def deserves_page(self, allowed: float, latest: int, voters: int, quorum: int | None) -> bool:
-        """Return whether the ``latest`` so many failures spend the budget fast, and come from enough locations.
+        """Return whether the most recent failures spend the budget fast, and come from enough locations.
 
-        ``allowed`` is the failure ratio that the objective allows. ``voters`` is the number of locations with a current
-        result, and ``quorum`` how many of them must see failures; None means a majority.
+        ``allowed`` is the failure ratio that the objective allows, and ``latest`` is how many failures to use.
+        ``voters`` is the number of locations with a current result, and ``quorum`` how many of them must see failures;
+        None means a majority.
         """
         by_location = Counter(failure.location for failure in self.failures[-latest:])
         # A location counts if it has at least a quarter of the worst one's failures. A stray failure is not enough.
-        involved = sum(4 * count >= max(by_location.values()) for count in by_location.values())
+        worst_count = max(by_location.values(), default=0)
+        involved = sum(count >= worst_count / 4 for count in by_location.values())
         burns_fast = self.failure_ratio(latest) >= PAGE_BURN_RATE * allowed
         return burns_fast and involved >= locations_needed(voters, quorum)
 
@@ -166,7 +169,8 @@ class ChronicTest(msgspec.Struct, array_like=True):
         if quiet_seconds < CLEAN_SECONDS or self.successes == 0:
             return False
         ratio = self.failure_ratio()
-        # Without a ratio there is nothing to compare with, and a rare check may never collect enough successes.
+        # Two cases need no more successes: there is no ratio to compare with, or a day has passed. A check that runs
+        # rarely might otherwise never collect enough of them.
         if ratio == 0 or quiet_seconds >= MAX_CLEAN_SECONDS:
             return True
         return self.successes * ratio >= EXPECTED_FAILURES
@@ -175,8 +179,10 @@ class ChronicTest(msgspec.Struct, array_like=True):
 def _score_after_failure(score: float, successes: int, suspected: float, allowed: float) -> float:
     """Return the score for the ratio ``suspected`` after so many successes, and then one failure."""
     # Each success turns a score s into (s + 1) * factor. The whole run of them sums as a geometric series.
+    # The factor is (1 - suspected) / (1 - allowed). It is kept just below 1, because the sum divides by 1 - factor.
     log_factor = min(-1e-12, log1p(-suspected) - log1p(-allowed))
     factor = exp(log_factor)
     factor_of_run = exp(log_factor * successes)
     after_successes = score * factor_of_run + factor * (1 - factor_of_run) / (1 - factor)
-    return min(CEILING, (1 + after_successes) * suspected / allowed)
+    after_failure = (1 + after_successes) * suspected / allowed
+    return min(CEILING, after_failure)

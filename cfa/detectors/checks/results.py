@@ -107,23 +107,28 @@ class ServiceResults:
 
     def _record_success(self, target: Target, subject: Subject, host: str, second: float) -> None:
         vote = target.vote_of(subject.location, host)
+        # A location with several hosts also keeps each host's own results, to see whether the hosts disagree.
         if vote.is_shared_with_other_hosts(host):
-            vote.host_vote(host, second, self.timing(subject.check)).record_success(second)
+            host_vote = vote.host_vote(host, second, self.timing(subject.check))
+            host_vote.record_success(second)
         self._note_host_and_gap(vote, subject.check, host, second)
         vote.record_success(second)
 
     def record_failure(
         self, subject: Subject, host: str, at: float, is_living: Callable[[str], bool] = lambda _: True
     ) -> FailureEffect:
-        """Record a failure, and return what it did to its location's vote."""
+        """Record a failure, and return what it did to its location's vote.
+
+        ``is_living`` says whether a host still reports. Only such a host can outvote the one that failed.
+        """
         target = self._visit_target(subject, host, at, successes=0)
         vote = target.vote_of(subject.location, host)
         timing = self.timing(subject.check)
-        # A location with several hosts also keeps each host's own results, to see whether the hosts disagree.
         if vote.is_shared_with_other_hosts(host):
-            own = vote.host_vote(host, at, timing)
-            own.record_failure(at, timing)
-            if vote.outvotes(own, timing, is_living):
+            host_vote = vote.host_vote(host, at, timing)
+            host_vote.record_failure(at, timing)
+            another_host_succeeds = vote.outvotes(host_vote, timing, is_living)
+            if another_host_succeeds:
                 return "outvoted"
         was_down = vote.is_down
         self._note_host_and_gap(vote, subject.check, host, at)
@@ -137,7 +142,7 @@ class ServiceResults:
         # overdue_seconds always exceeds GRACE_SECONDS. The first comparison only saves computing the timing.
         if gap > GRACE_SECONDS and gap > self.timing(check).overdue_seconds:
             vote.resumed_at = at
-            vote.paused_at = vote.good_at
+            vote.paused_at = vote.good_at  # the last success before the gap
 
     def _visit_target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
         """Return the target of a result, creating it if it is new, and record that its address is in use."""
@@ -154,7 +159,9 @@ class ServiceResults:
         target.check_successes = check.successes
         # Any result at an address, even a failure, shows that the DNS lookup works.
         if address != NO_ADDRESS and NO_ADDRESS in check.targets:
-            self._record_success(check.targets[NO_ADDRESS], subject, host, float(int(at)))
+            lookup = check.targets[NO_ADDRESS]
+            whole_second = float(int(at))
+            self._record_success(lookup, subject, host, whole_second)
         return target
 
     # --- Addresses that are no longer in use ---
@@ -162,13 +169,15 @@ class ServiceResults:
     def is_retired(self, key: TargetKey, at: float) -> bool:
         """Return whether the check has moved on to other addresses, in DNS or in the configuration."""
         configured = self._settings(key.check).addresses
+        # When several addresses are configured, each is probed in every interval, so none of them is ever retired.
         if len(configured) > 1 and key.address in configured:
             return False
         check = self.checks[key.check]
         target = check.targets[key.address]
         if self._is_passed_over(check, target, self.timing(key.check), at):
             return True
-        return target.last_at < check.moved_at and self._has_moved(key.check, at)
+        predates_move = target.last_at < check.moved_at
+        return predates_move and self._has_moved(key.check, at)
 
     def _is_passed_over(self, check: CheckResults, target: Target, timing: Timing, at: float) -> bool:
         """Return whether a check has gone through its other addresses several times without probing this target.
@@ -177,11 +186,13 @@ class ServiceResults:
         the clock, so that a pause in probing retires no address.
         """
         successes_per_round = len(check.targets) * max(1, len(target.votes))
-        rounds = (check.successes - target.check_successes) / successes_per_round
+        successes_elsewhere = check.successes - target.check_successes  # since this target's latest result
+        rounds = successes_elsewhere / successes_per_round
         # A probe of this target may still be waiting for its timeout, or for a second timeout after a restart. The
         # rounds that pass in that time do not count.
         rounds_in_flight = 2 * timing.timeout_seconds // timing.interval_seconds
-        return rounds >= ROUNDS_UNTIL_RETIRED + rounds_in_flight and at - target.last_at > timing.unknown_seconds
+        is_stale = at - target.last_at > timing.unknown_seconds
+        return rounds >= ROUNDS_UNTIL_RETIRED + rounds_in_flight and is_stale
 
     def record_moves(self, at: float) -> None:
         """Set ``moved_at`` for each check whose configured addresses have changed since its results were stored."""
@@ -189,7 +200,7 @@ class ServiceResults:
             check = self.checks[name]
             addresses = self._settings(name).addresses
             if check.addresses is not None and check.addresses != addresses:
-                check.moved_at = float(int(at))
+                check.moved_at = float(int(at))  # successes, with which it is compared, carry only whole seconds
             check.addresses = addresses
 
     def _has_moved(self, name: str, at: float) -> bool:
@@ -206,8 +217,10 @@ class ServiceResults:
             if target.is_down:
                 continue
             for vote in target.votes.values():
-                has_lasted = vote.is_up and at - max(vote.up_since, check.moved_at) >= recovery_seconds
-                if vote.last_at >= check.moved_at and not has_lasted:
+                has_result_since_move = vote.last_at >= check.moved_at
+                up_since = max(vote.up_since, check.moved_at)
+                has_stayed_up = vote.is_up and at - up_since >= recovery_seconds
+                if has_result_since_move and not has_stayed_up:
                     return False
         return True
 
@@ -228,7 +241,7 @@ class ServiceResults:
     def still_healthy(self, failing: Collection[TargetKey], since: float, now: float) -> StillHealthy:
         """Return what is known to work besides the ``failing`` targets.
 
-        A check, address or location works if it has had no failure since ``since``, and a recent success in that time.
+        A check, address or location works if, from the time ``since`` on, it has a recent success and no failure.
         """
         by_check: dict[str, list[Vote]] = {}
         by_address: dict[str, list[Vote]] = {}
@@ -242,6 +255,7 @@ class ServiceResults:
                 for location, vote in target.votes.items():
                     by_location.setdefault(location, []).append(vote)
 
+        # A success is recent until it is too old to say anything about the present, by the slowest check's timing.
         max_age = max((self.timing(check).unknown_seconds for check in self.checks), default=0.0)
         current_from = max(since, now - max_age)
 
@@ -264,9 +278,12 @@ class ServiceResults:
         """
         # Leave out the targets that stand for a working DNS lookup. Otherwise a lookup would count as another, healthy
         # address, and a failure of the only real address would seem to affect just a part of the service.
-        zones = {key: target.zone for key, target in self.targets() if key in failing or not self._is_lookup(key)}
-        zone = _only_one_of({zones[key] for key in failing if key in zones}, among=set(zones.values()))
-        address = _only_one_of({key.address for key in failing}, among={key.address for key in zones})
+        zone_by_target = {
+            key: target.zone for key, target in self.targets() if key in failing or not self._is_lookup(key)
+        }
+        failing_zones = {zone_by_target[key] for key in failing if key in zone_by_target}
+        zone = _only_one_of(failing_zones, among=set(zone_by_target.values()))
+        address = _only_one_of({key.address for key in failing}, among={key.address for key in zone_by_target})
         check = _only_one_of({key.check for key in failing}, among={*self.checks, *self._service.checks})
         if zone and check:
             return {"zone": zone, "endpoint": check}
