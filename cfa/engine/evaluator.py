@@ -49,7 +49,11 @@ class Evaluator(EvaluatorState):
 
         Each stage is called through ``faults.run``, which reports an exception under the given name and returns no
         events, so that the other stages still run.
+
+        There are two clocks. ``feed_at`` is the time of this entry. ``at`` is the evaluator's present, which may be
+        later, because timers and operator actions advance it too.
         """
+        # A delayed result may still carry the name that its service had before it was renamed.
         entry = self.config.inventory.renames.entry(entry)
         self._advance_clock(entry.received_at)
         run = self.faults.run
@@ -132,9 +136,11 @@ class Evaluator(EvaluatorState):
             if has_lost_trust:
                 self._retract_host(health.host)
         self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
-        if entry.readings or entry.unobserved or entry.health:
+        is_sign_of_life = bool(entry.readings or entry.unobserved or entry.health)
+        if is_sign_of_life:
             self.canary_at = self.at
-        # The detector for tables is created by the first probe of a table. An episode is a run of failed probes.
+        # The first probe of a table creates the detector for tables. From then on, that detector sees every canary's
+        # entry, to start or extend its current *episode*: a run of failed probes.
         probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
         if self.tables or probes_tables:
             self.require_tables().follow_episode(entry)
@@ -149,7 +155,8 @@ class Evaluator(EvaluatorState):
             # The detector for checks ends a removed service's alert by itself, and keeps the others of its incident.
             if incident.state == "closed" or incident.source is Source.CHECKS:
                 continue
-            if is_removed(incident, self.scopes.expand(incident.scope), self.config.removed, self.at):
+            full_scope = self.scopes.expand(incident.scope)  # adds what contains it, such as an endpoint's service
+            if is_removed(incident, full_scope, self.config.removed, self.at):
                 events += self._resolve(incident.id, NO_LONGER_WATCHED)
         return events
 
@@ -172,8 +179,10 @@ class Evaluator(EvaluatorState):
         entry may also be older than ``self.at``, which timers and operator actions advance too. Such an entry has
         merely waited to be read, and leaves ``self.at`` as it is.
         """
+        # ``feed_time`` ignores a small step backwards, for which it returns ``feed_at``.
         at = feed_time(self.feed_at, float(received_at))
-        has_jumped_in_this_run = self.at > self.started_at and at - self.at > BLIND_SECONDS
+        has_advanced_since_start = self.at > self.started_at
+        has_jumped_in_this_run = has_advanced_since_start and at - self.at > BLIND_SECONDS
         if at < self.feed_at:
             self._set_back(ceil(self.feed_at - at))
         elif has_jumped_in_this_run and self.canary_at is not None:
@@ -201,11 +210,12 @@ class Evaluator(EvaluatorState):
         if not are_silent and not has_ticket:
             return []
         region = self.config.region
-        servers = self.servers.assess({"region": region}, self.canary_at, 0)
-        return self.rules.tickets.record(no_canaries.detect_silence(region, at, self.canary_at, servers))
+        server_status = self.servers.assess({"region": region}, since=self.canary_at, client_failures=0)
+        ticket_or_all_clear = no_canaries.detect_silence(region, at, self.canary_at, server_status)
+        return self.rules.tickets.record(ticket_or_all_clear)
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
-        """Track whether any canary is reporting, and update the open incidents once when that changes."""
+        """Track whether any canary is reporting, and update the open incidents about tables when that changes."""
         if self.canary_at is None:
             return []
         is_blind = at - self.canary_at > BLIND_SECONDS
@@ -228,11 +238,12 @@ class Evaluator(EvaluatorState):
         events = []
         # Each ping is triaged before the next, because the detector asks triage whether a job's failure had paged.
         for service, ping in pings:
-            events += self.triage.process_events(run(f"job {service}", self.jobs.receive, service, ping, at))
-        due = run("jobs", self.jobs.evaluate, at)
+            ping_events = run(f"job {service}", self.jobs.receive, service, ping, at)
+            events += self.triage.process_events(ping_events)
+        timed_events = run("jobs", self.jobs.evaluate, at)
         if not self.config.inventory.expects_results:
-            due += run("canaries", self._forget_canaries, at)
-        events += self.triage.process_events(due)
+            timed_events += run("canaries", self._forget_canaries, at)
+        events += self.triage.process_events(timed_events)
         return events + self._report_again_after_fault(at)
 
     def _forget_canaries(self, at: float) -> list[IncidentEvent]:
@@ -262,11 +273,14 @@ class Evaluator(EvaluatorState):
     def act(self, recorded: RecordedAction) -> list[IncidentEvent]:
         """Apply an operator's action between two entries and return the resulting events."""
         self.at = max(self.at, recorded.at)
-        self.triage.applied = recorded.number
+        self.triage.applied = recorded.number  # the sequence number of the last action applied
         action = recorded.action
         run = self.faults.run
         events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
-        closed = run("operator actions", self._resolve, action.subject, RESOLVED) if action.kind == "resolve" else []
+        closed: list[IncidentEvent] = []
+        if action.kind == "resolve":
+            incident_id = action.subject
+            closed = run("operator actions", self._resolve, incident_id, RESOLVED)
         return events + self._triage(closed, self.at)
 
     def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:
@@ -285,7 +299,10 @@ class Evaluator(EvaluatorState):
         return processed + self._report_again_after_fault(at)
 
     def _with_current_figures(self, events: list[IncidentEvent]) -> list[IncidentEvent]:
-        """Update the figures in events that triage made itself, from a copy of the incident that may be hours old."""
+        """Return the events with the detectors' current figures.
+
+        Triage makes its own events from its copy of an incident, whose figures may be hours old.
+        """
         if not events:
             return []
         current = {incident.id: incident for incident in self.faults.run("figures", self.incidents)}
@@ -303,6 +320,7 @@ class Evaluator(EvaluatorState):
         return sorted(current, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
 
     def _with_triage(self, incident: Incident) -> Incident:
+        """Return an incident with its alerts, mutes and notes, or unchanged if triage raises an exception."""
         try:
             return self.triage.view(incident)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it

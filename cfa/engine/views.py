@@ -1,7 +1,8 @@
 """Build the bodies of ``GET /v1/status`` and ``GET /v1/availability`` from the evaluator's state (pure).
 
 Availability is reported per scope: a region, a zone, a service and so on. In the arrays of counts, ``node`` is the
-index of a scope, and ``side`` selects reads or writes. A scope's ``family`` is its kind, such as ``zone``.
+index of a scope, and ``side`` selects reads or writes. A scope's ``family`` is its kind, such as ``zone``. The array
+``sums`` is indexed by rolling window, node, side and outcome (``GOOD``, ``BAD`` or ``EXCLUDED``).
 """
 
 from collections.abc import Sequence
@@ -37,6 +38,7 @@ SHOWN_FAMILIES = (
 )
 """The kinds of scope that are shown. Routers, storage nodes and canary hosts are counted only to locate failures."""
 LONGEST_WINDOW = -1
+"""The index of the longest rolling window, which is the last."""
 
 
 class Overview(NamedTuple):
@@ -55,20 +57,24 @@ def status_view(
 ) -> Status:
     """Return what the evaluator knows of the status, with up to ``limit`` scopes of each kind.
 
-    ``counter_incidents`` are the open incidents of the counter pipeline.
+    ``counter_incidents`` are the open incidents of the counter pipeline, a separate loop that evaluates the request
+    counters of many DynamoDB tables. A *cell* of the status matrix is one combination of zone, endpoint, operation and
+    connection type.
     """
     config = evaluator.config
     matrix = evaluator.statistics.matrix
     latest = max(at, evaluator.at)
-    cells = matrix.view(latest, evaluator.statistics.objective.allowed())
-    seen_late = evaluator.counters.slow_to_detect() if evaluator.counters else []
-    own_open = sum(incident.state == "open" for incident in evaluator.incidents())
+    allowed_failure_ratio = evaluator.statistics.objective.allowed()
+    cells = matrix.view(latest, allowed_failure_ratio)
+    tables_slow_to_detect = evaluator.counters.slow_to_detect() if evaluator.counters else []
+    own_open_count = sum(incident.state == "open" for incident in evaluator.incidents())
     overview = overview_of(evaluator, at, counter_incidents)
     return Status(
         at=at,
         region=config.region,
         time_zone=config.inventory.time_zone,
         objective=config.objectives.default,
+        # ``matrix_cells`` is how many cells must respond. If it is 0, any one cell is enough.
         ready=matrix.responding_cells >= max(1, config.matrix_cells),
         cells_answered=matrix.responding_cells,
         cells_expected=config.matrix_cells or len(matrix.cells),
@@ -77,9 +83,9 @@ def status_view(
         targets=overview.targets,
         matrix=msgspec.convert(current_cells(cells, config), list[Cell]),
         availability=availability_view(evaluator, at, limit),
-        seen_late=msgspec.convert(seen_late, list[Availability]),
+        seen_late=msgspec.convert(tables_slow_to_detect, list[Availability]),
         recused=untrusted_hosts(evaluator),  # the API's name for them
-        incidents_open=own_open + len(counter_incidents),
+        incidents_open=own_open_count + len(counter_incidents),
         false_pages_per_year=config.false_pages_per_year,
         mutes=active_mutes(evaluator, latest),
     )
@@ -103,7 +109,10 @@ def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Inc
 
 
 def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bool:
-    """Return whether tables, checks or jobs have an open alert, or a page is open that is not about the engine."""
+    """Return whether tables, checks or jobs have an open alert, or any other incident is open as a page.
+
+    Pages about the engine itself do not count.
+    """
     has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
     if has_failing_tables or evaluator.checks.groups.state.open or evaluator.jobs.open:
         return True
@@ -133,7 +142,7 @@ def availability_view(evaluator: Evaluator, at: float, limit: int | None = None)
     """
     statistics = evaluator.statistics
     latest = max(at, evaluator.at)
-    statistics.windows.advance(latest)
+    statistics.windows.advance(latest)  # drops the counts that have left their windows by now
     sums = statistics.windows.sums
     nodes = _shown_nodes(statistics, limit)
     months, is_month_whole = statistics.windows.month_to_date(latest, nodes)
@@ -142,13 +151,14 @@ def availability_view(evaluator: Evaluator, at: float, limit: int | None = None)
     rows = []
     for node, month_counts in zip(nodes, months, strict=True):
         family, _ = statistics.cube.nodes[node]
-        allowed = statistics.allowed(node)
+        allowed = statistics.allowed(node)  # the failure ratio that this scope's objective allows
         for side, side_name in enumerate(SIDES):
             if not sums[LONGEST_WINDOW, node, side].any():
                 continue
             windows = {name: _window(sums[index, node, side], allowed) for index, (name, _) in enumerate(WINDOWS)}
             month = _window(month_counts[side], allowed)
-            seen_after_seconds = max(detection_seconds[node, side], KINDS[family].sustained_seconds)
+            min_outage_seconds = KINDS[family].sustained_seconds  # a shorter failure of such a scope does not page
+            seen_after_seconds = max(detection_seconds[node, side], min_outage_seconds)
             row = Availability(
                 scope=scope_of(statistics.cube.nodes[node]),
                 side=side_name,
@@ -163,7 +173,7 @@ def availability_view(evaluator: Evaluator, at: float, limit: int | None = None)
 def _shown_nodes(statistics: CanaryStatistics, limit: int | None) -> list[int]:
     """Return the scopes that have any counts, by kind and then by name, with up to ``limit`` of each kind."""
     scopes = statistics.cube.nodes
-    has_counts = statistics.windows.sums[LONGEST_WINDOW].any(axis=(1, 2))
+    has_counts = statistics.windows.sums[LONGEST_WINDOW].any(axis=(1, 2))  # by node, for any side and outcome
     by_family: dict[str, list[int]] = {family: [] for family in SHOWN_FAMILIES}
     for node, (family, _) in enumerate(scopes):
         if family in by_family and has_counts[node]:
@@ -179,6 +189,7 @@ def _detection_seconds(sums: Counts) -> NDArray[np.float64]:
     """Estimate how soon an outage would be noticed, by node and side."""
     attempts = sums[:WINDOWS_UP_TO_DAY, ..., [GOOD, BAD]].sum(axis=-1)
     failures_needed = 1  # after one failed probe, the canaries retry at once
+    # ``seconds_to_detect`` takes a row for each window, so node and side are flattened into columns and back.
     seconds = seconds_to_detect(attempts.reshape(WINDOWS_UP_TO_DAY, -1), failures_needed)
     return seconds.reshape(-1, len(SIDES))
 
@@ -188,6 +199,7 @@ def _window(counts: Counts, allowed: float) -> Window:
     # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
     good = max(0, int(counts[GOOD]))
     bad = max(0, int(counts[BAD]))
+    # The bounds of a confidence interval for the failure ratio.
     fewest_failing, most_failing = jeffreys_interval(bad, good + bad) if good + bad else (None, None)
     return Window(
         good=good,
@@ -204,8 +216,8 @@ def _window(counts: Counts, allowed: float) -> Window:
 
 def filter_by_kind(rows: list[Availability], kind: str) -> list[Availability]:
     """Return the availability rows with one kind of scope, such as ``zone_endpoint``, or ``zone×endpoint``."""
-    wanted = set(kind.replace("×", "_").split("_"))
-    return [row for row in (*rows, *as_tables(rows)) if set(row.scope) == wanted]
+    wanted_scope_keys = set(kind.replace("×", "_").split("_"))
+    return [row for row in (*rows, *as_tables(rows)) if set(row.scope) == wanted_scope_keys]
 
 
 def as_tables(rows: list[Availability]) -> list[Availability]:

@@ -5,8 +5,8 @@ Services whose checks fail together share an incident, in which each has a *part
 one part, or of the whole incident if it has no parts. :mod:`cfa.incidents.review` has the rules for *reviewing* one
 alert, which brings its mutes and pages up to date. This module keeps the state, and turns changes into events.
 
-Triage knows nothing of destinations, and only counts pages. An alert *has paged* once a page was counted for it, even
-if delivery then sends only an update, as it does where the page of a needed service already covers the failure.
+Triage knows nothing of destinations, and only counts pages. An alert *has paged* once a page was counted for it.
+Delivery may still send only an update, for example if the service depends on another one that has already paged.
 
 Triage's state depends only on the order of the results and operator actions, so a replay reproduces it.
 """
@@ -57,6 +57,10 @@ class _Change(NamedTuple):
 
     @property
     def concerns_delivery(self) -> bool:
+        """True if the alert has a new page, other news, different mutes, or a different number of causes.
+
+        A *cause* is a service that the alert's service depends on, and whose page explains the failure.
+        """
         return (
             self.is_page
             or self.after.changes != self.before.changes
@@ -80,6 +84,7 @@ class Triage:
         self.mutes: dict[str, Mute] = {}
         self.incidents: dict[str, TriagedIncident] = {}
         self.needs = Needs(self.incidents, evidence, self._inventory)
+        """Looks up the services that a service depends on. Its index must be forgotten when ``incidents`` changes."""
         self._reviewed_at = NEVER
 
     # --- Events ---
@@ -115,8 +120,8 @@ class Triage:
             triaged.held_back_pages.append(event.at)
             event = replace(event, event="muted")
 
-        # The detector's event is returned with the reviewed alerts, so it already carries the review's changes. The
-        # review's own event is added only if it is a page or an unmuting that the detector's event does not name.
+        # The detector's event is returned with the reviewed alerts, so it already carries the review's changes. Of the
+        # review's own events, only "paged" and "unmuted" are added, unless the detector's event says the same.
         further = [each for each in reviewed if each.event not in (event.event, "updated", "muted")]
         return [replace(event, incident=triaged.view(event.incident)), *further]
 
@@ -127,15 +132,15 @@ class Triage:
             return []
         self._reviewed_at = at
         events = []
-        for name, triaged in list(self.incidents.items()):
+        for incident_id, triaged in list(self.incidents.items()):
             closed_at = triaged.incident.closed_at
             if closed_at is None:
-                events += self.faults.run(f"incident {name}", self._review, triaged, at)
+                events += self.faults.run(f"incident {incident_id}", self._review, triaged, at)
             elif at - closed_at >= KEEP_CLOSED_SECONDS:
-                del self.incidents[name]
-        for name, mute in list(self.mutes.items()):
+                del self.incidents[incident_id]
+        for mute_id, mute in list(self.mutes.items()):
             if at - mute.over_at > KEPT_AFTER_SECONDS:
-                del self.mutes[name]
+                del self.mutes[mute_id]
         return events
 
     def _review(self, triaged: TriagedIncident, at: float) -> list[IncidentEvent]:
@@ -168,7 +173,10 @@ class Triage:
     # --- Operator actions and restores ---
 
     def apply_action(self, action: OperatorAction, at: float) -> list[IncidentEvent]:
-        """Apply an operator action and return its events. The evaluator itself closes incidents for ``resolve``."""
+        """Apply an operator action and return its events. The evaluator itself closes incidents for ``resolve``.
+
+        The action's ``subject`` is the id of a mute for ``mute`` and ``expire``, and otherwise the id of an incident.
+        """
         if action.kind == "mute" and action.mute is not None:
             self.mutes[action.subject] = action.mute
             return []
@@ -180,7 +188,7 @@ class Triage:
         if triaged is None:
             return []
         note = action.text or None
-        if action.kind in ANNOTATIONS:
+        if action.kind in ANNOTATIONS:  # an action that only adds to the timeline, such as a note
             event, reason = ANNOTATIONS[action.kind]
             return [triaged.record(event, at, reason, action.by, note)]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
@@ -190,7 +198,10 @@ class Triage:
         return []
 
     def record_restore(self, at: float) -> None:
-        """Record that the state came from a backup, so that an open alert may be about another outage by now."""
+        """Mark the firing alerts as restored from a backup.
+
+        The outage in the backup may have ended since then, so a failure that is seen now may be a different outage.
+        """
         for triaged in self.incidents.values():
             triaged.alerts = [
                 replace(alert, restored_at=at) if alert.phase == "firing" else alert for alert in triaged.alerts
@@ -209,7 +220,8 @@ class Triage:
     def is_redundancy_reduced(self, scope: Mapping[str, str], at: float) -> bool:
         """Return whether something outside ``scope`` is under maintenance, leaving less to fall back on."""
         windows = [mute for mute in self.active_mutes(at) if mute.reduces_redundancy]
-        return bool(windows) and not any(window.covers(self.expand_scope(scope)) for window in windows)
+        is_scope_in_maintenance = any(window.covers(self.expand_scope(scope)) for window in windows)
+        return bool(windows) and not is_scope_in_maintenance
 
     def view(self, incident: Incident) -> Incident:
         """Return an incident with its alerts, acknowledgement, mutes and operator notes merged in."""
@@ -251,6 +263,7 @@ def _page_for_timeline(triaged: TriagedIncident, changes: list[_Change]) -> _Cha
     """
     pages = [change for change in changes if change.is_page]
     paged_alerts = [alert for alert in triaged.alerts if alert.phase == "firing" and alert.has_paged]
+    # ``paged_alerts`` includes the alerts that page now. If there are no more than those, none had paged before.
     is_first_page = len(pages) == len(paged_alerts)
     for page in pages:
         has_own_reason = page.after.reason != triaged.incident.reason

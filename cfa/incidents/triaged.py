@@ -46,6 +46,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     entries: list[TimelineEntry] = []
     """The timeline entries added by triage."""
     manual_closes: list[ManualClose] = msgspec.field(default_factory=list, name="signatures")
+    """Each time that an operator resolved the incident by hand."""
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Self:
@@ -54,7 +55,8 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         # Older releases stored no alerts, but one status for the whole incident. The alerts are derived from that.
         is_from_older_release = not triaged.alerts
         if is_from_older_release:
-            triaged.alerts = list(alerts_of(replace(triaged.incident, **status_of_whole_incident(stored))))
+            incident_with_status = replace(triaged.incident, **status_of_whole_incident(stored))
+            triaged.alerts = list(alerts_of(incident_with_status))
         return triaged
 
     # --- Alerts ---
@@ -62,6 +64,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     def update(self, incident: Incident, at: float) -> None:
         """Take the detector's new version of the incident."""
         known = {alert.service: alert for alert in self.alerts}
+        # For a detector's incident, ``alerts_of`` derives the alerts from the incident's own fields.
         alerts = [_updated_alert(known.get(detected.service), detected, at) for detected in alerts_of(incident)]
         # Each reopening adds an entry to ``earlier``. The outage that begins then has not paged yet.
         was_reopened = len(incident.earlier) != len(self.incident.earlier)
@@ -86,7 +89,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         alerts = open_alerts or self.alerts
         if not all(alert.muted_by for alert in alerts):
             return ()
-        return tuple(sorted({name for alert in alerts for name in alert.muted_by}))
+        return tuple(sorted({mute_id for alert in alerts for mute_id in alert.muted_by}))
 
     # --- The timeline ---
 
@@ -115,7 +118,8 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         """Record a page and return its event. The timeline gets an entry unless the detector has just made one."""
         self.paged_at = at
         timeline = self.incident.timeline
-        if timeline and timeline[-1].event == "paged" and timeline[-1].at == at:
+        has_detector_entry = bool(timeline) and timeline[-1].event == "paged" and timeline[-1].at == at
+        if has_detector_entry:
             return self.event("paged", at, reason)
         note = f"was muted by {', '.join(was_muted_by)}" if was_muted_by else None
         return self.record("paged", at, reason, note=note)
@@ -150,7 +154,10 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     # --- The view ---
 
     def view(self, incident: Incident) -> Incident:
-        """Return a version of the incident with everything that triage adds to it."""
+        """Return ``incident`` with everything that triage adds to it.
+
+        ``incident`` is the detector's version. It is passed in because it may be more recent than ``self.incident``.
+        """
         acknowledged = self._last_acknowledged_alert()
         timeline = [self._annotated(entry) for entry in incident.timeline] + self.entries
         return replace(
@@ -174,9 +181,9 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         return last_acknowledged(firing or self.alerts)
 
     def _related_services(self, incident: Incident) -> tuple[str, ...]:
-        """Return the incident's related services, and the causes of its alerts that still fail in other incidents.
+        """Return the incident's related services, and add the causes that are still failing in other incidents.
 
-        A cause is a service that the alert's service depends on, and that had paged before the alert began.
+        An alert's *cause* is a service that the alert's service depends on, and that had paged before the alert began.
         """
         related = list(incident.related)
         for alert in self.alerts:
@@ -208,6 +215,7 @@ def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) 
     """Return triage's ``known`` alert, updated from the alert that the detector reports now.
 
     The detector supplies the phase and ``returns``, which is how often the service failed again soon after recovering.
+    An alert's ``outage`` tells one outage of its service from the next.
     """
     if known is None:
         known = AlertStatus(service=detected.service, outage=detected.outage)
@@ -215,6 +223,7 @@ def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) 
         # A new outage starts without an acknowledgement, mute or cause. ``pages`` and ``changes`` keep counting,
         # because delivery finds out what is new by comparing them with the counts that it last sent.
         known = AlertStatus(service=known.service, outage=detected.outage, pages=known.pages, changes=known.changes)
-    enters_phase = detected.phase != known.phase or known.changed_at == NEVER
+    is_new_alert = known.changed_at == NEVER
+    enters_phase = detected.phase != known.phase or is_new_alert
     changed_at = at if enters_phase else known.changed_at
     return replace(known, phase=detected.phase, returns=detected.returns, changed_at=changed_at)

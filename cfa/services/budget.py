@@ -30,7 +30,7 @@ def observed_rate(probes: Sequence[int], step_seconds: int) -> float:
 
 def full_budget_remaining(bad: int, budget_failures: float) -> float:
     """Return the fraction of ``budget_failures`` that ``bad`` failed probes leave; negative if it is overspent."""
-    return round(1.0 - bad / budget_failures, 9)
+    return round(1.0 - bad / budget_failures, 9)  # rounding removes floating-point noise
 
 
 def full_budget_seconds(left: float | None, rate: float | None, *, is_window_full: bool) -> float | None:
@@ -51,15 +51,16 @@ def earned_budget_seconds(left: float | None, rate: float | None, hours: float) 
     """Return the seconds until the earned budget is spent at the burn ``rate``, or None if it will not be.
 
     ``left`` is the fraction of the budget that remains. ``hours`` is the traffic in the 30-day window, measured in
-    hours of current traffic. While the window is not yet full, every new attempt adds to the budget. Once it is full,
-    old failures are assumed to drop out of it at their average rate.
+    hours of current traffic: with 1,440 attempts in the window and 60 in the last hour, it is 24. The result is at most
+    30 days.
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
-    window_seconds = hours * 3600
+    traffic_seconds = hours * 3600
     # ``hours`` is only an estimate from the traffic, so a window that is nearly full counts as full.
-    is_window_full = window_seconds >= 0.99 * BUDGET_SECONDS
+    is_window_full = traffic_seconds >= 0.99 * BUDGET_SECONDS
     # In a full window, the budget is refilled as old failures drop out; their average burn rate is ``1 - left``. Until
     # then, new attempts add to the budget, just fast enough to make up for a burn rate of 1.
     refill_rate = 1 - left if is_window_full else 1
-    return min(BUDGET_SECONDS, window_seconds * left / (rate - refill_rate))
+    net_rate = rate - refill_rate
+    return min(BUDGET_SECONDS, traffic_seconds * left / net_rate)

@@ -24,7 +24,10 @@ class ServiceCatalogue:
 
     def __init__(self, configured: Collection[str]) -> None:
         self.store = "(store)" if "store" in configured else "store"
-        """The name of the catch-all service for the database tables that belong to no other service."""
+        """The name of the catch-all service for the database tables that belong to no other service.
+
+        It is put in brackets if a configured service has the same name.
+        """
         self.numbers = {name: number for number, name in enumerate(configured)}
         self.of_node: dict[int, int] = {}
         """The service number of each scope whose counts are part of that service's total."""
@@ -39,29 +42,35 @@ class ServiceCatalogue:
         """A cache that :mod:`cfa.services.board` fills and sorts by: the spent fraction of each downtime budget."""
         self._of_endpoint: dict[str, int] = {}
         self._nodes: dict[int, set[int]] = {}
+        """The reverse of ``of_node``: the scopes of each service number."""
         self._first_probed_at: dict[int, float] = {}
 
     def update(self, statistics: CanaryStatistics, counted_tables: Sequence[str]) -> None:
-        """Index the paths, cells and tables that were added since the last call."""
+        """Index the paths, cells and tables that were added since the last call.
+
+        The evaluator only appends to its lists, so the new items are those beyond the length of the index here.
+        """
         for path in statistics.cube.paths[len(self.of_path) :]:
             self._add_path(path, statistics.cube)
         cells = statistics.matrix.cells
-        if len(self.of_cell) < len(cells):
-            for index, (_, endpoint, _, _) in enumerate(cells):
+        has_unindexed_cells = len(self.of_cell) < len(cells)
+        if has_unindexed_cells:
+            for index, (_zone, endpoint, _operation, _connection) in enumerate(cells):
                 if endpoint in self._of_endpoint:
                     self.of_cell[index] = self._of_endpoint[endpoint]
         for table in counted_tables[len(self.of_subject) :]:
             self.of_subject.append(self.number(service_of(table)))
 
     def _add_path(self, path: AttemptPath, cube: Cube) -> None:
-        service = service_of(path.table, path.operation)
+        service = service_of(path.table, path.operation)  # None for an ordinary database table
         number = self.number(service)
         self.of_path.append(number)
         self._of_endpoint[path.endpoint or ""] = number
         if is_check(path.operation):
             self.checked.add(number)
         # A service has a scope of its own. The store's total is the sum of its tables' scopes.
-        node = cube.node_index(("service", (service,)) if service else ("table", (path.table,)))
+        kind, name = ("service", service) if service else ("table", path.table)
+        node = cube.node_index((kind, (name,)))
         if node == NO_NODE:
             self.not_followed.add(number)
         else:
@@ -86,7 +95,8 @@ class ServiceCatalogue:
     def first_probed_at(self, number: int, windows: RollingWindows) -> float | None:
         """Return the start of the hour of a service's oldest known probe, or None if it has none."""
         if number not in self._first_probed_at:
-            times = [at for node in self._nodes.get(number, ()) if (at := windows.oldest_count_at(node)) is not None]
+            oldest_by_scope = [windows.oldest_count_at(node) for node in self._nodes.get(number, ())]
+            times = [at for at in oldest_by_scope if at is not None]
             if times:
                 self._first_probed_at[number] = min(times)
         return self._first_probed_at.get(number)
@@ -99,6 +109,7 @@ class ServiceCatalogue:
             return list(incident.services)
         if "service" in incident.scope:
             return [incident.scope["service"]]
+        # The blast radius lists what has failed. Without any table, the empty name selects the catch-all service.
         tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
         return sorted({self._service_of_table(table, incident.blast_radius.operations) for table in tables})
 
@@ -108,7 +119,8 @@ class ServiceCatalogue:
         ``shop/cart`` is always a part of the service shop. A plain ``shop`` is that service if it comes from a check,
         and otherwise a database table, which belongs to the catch-all service.
         """
-        # Older incidents may mix checks and database tables. A name is then a check's if such a service is known.
+        # Older incidents may mix checks and database tables. There, a name is taken to come from a check if a service
+        # of that name is known.
         includes_checks = any(is_check(operation) for operation in operations)
         is_checked = are_only_checks(operations) or (includes_checks and table in self.numbers)
         service = service_of(table, OperationClass.CHECK) if is_checked else service_of(table)

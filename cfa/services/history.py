@@ -26,7 +26,9 @@ RANGES = {"1h": (300, 12), "1d": (900, 96), "30d": (21_600, 120), "90d": (86_400
 FINE_STEPS = (10, 30)
 """The step lengths in seconds that are possible within the last hour, whose probe counts the engine has in memory."""
 FINE_SECONDS = 3_600
+"""How far back ``FINE_STEPS`` are possible."""
 LEDGER_STEPS = (INTERVAL_SECONDS, 900, 3_600, 21_600, 86_400)
+"""The step lengths in seconds that are possible with the ledger's counts."""
 MAX_STEPS = 120
 MAX_SPAN_SECONDS = MAX_STEPS * LEDGER_STEPS[-1]
 CANARIES = 0
@@ -36,14 +38,14 @@ OUTCOMES = 2
 
 
 def step_starts(name: str, at: float) -> range:
-    """Return the start times of a range's steps. The last step contains ``at``."""
-    step, steps = RANGES[name]
-    end = (int(at) // step + 1) * step
-    return range(end - steps * step, end, step)
+    """Return the start times of the steps of one of the ``RANGES``. The last step contains ``at``."""
+    step_seconds, step_count = RANGES[name]
+    end = (int(at) // step_seconds + 1) * step_seconds
+    return range(end - step_count * step_seconds, end, step_seconds)
 
 
 def steps_between(start: float, end: float, at: float, *, is_probed: bool) -> range:
-    """Return the start times of steps that cover ``start`` to ``end``, as short as ``MAX_STEPS`` allows.
+    """Return the start times of the shortest steps of which about ``MAX_STEPS`` cover ``start`` to ``end``.
 
     ``at`` is the present. Steps under five minutes exist only for a probed service, and only within the last hour.
     """
@@ -76,11 +78,11 @@ def build_graph(
     Only one source of counts is used: canary probes if there are any, otherwise request counters. ``slow_ms`` is the
     service's limit for a slow response, on which the bounds of its latency buckets depend.
     """
-    source = min((point.source for point in outcomes), default=None)
-    counts = _sum_by_step(starts, outcomes, source, OUTCOMES).tolist()
-    histograms = _sum_by_step(starts, latencies, source, BUCKETS)
+    best_source = min((point.source for point in outcomes), default=None)
+    counts = _sum_by_step(starts, outcomes, best_source, OUTCOMES).tolist()
+    histograms = _sum_by_step(starts, latencies, best_source, BUCKETS)
     return Graph(
-        source=_source_name(source),
+        source=_source_name(best_source),
         good=[good if good + bad else None for good, bad in counts],
         bad=[bad if good + bad else None for good, bad in counts],
         p50_ms=_quantiles(histograms, 0.5, slow_ms),
@@ -96,8 +98,8 @@ def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point], 
     outcomes = []
     for start, good_and_bad in zip(starts, counts[:, GOOD_AND_BAD].tolist(), strict=True):
         if any(good_and_bad):
-            outcomes.append(Point("", CANARIES, start, good_and_bad))
-    graph = build_graph(starts, outcomes, ())
+            outcomes.append(Point(service="", source=CANARIES, start=start, counts=good_and_bad))
+    graph = build_graph(starts, outcomes, latencies=())
 
     intervals = ledger_starts(starts)
     histograms = _sum_by_step(intervals, latencies, CANARIES, BUCKETS)
@@ -106,8 +108,8 @@ def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point], 
         by_interval = _quantiles(histograms, fraction, slow_ms)
         by_step = []
         for start, good in zip(starts, graph.good, strict=True):
-            interval = (start - intervals.start) // intervals.step
-            by_step.append(by_interval[interval] if good else None)
+            interval_index = (start - intervals.start) // intervals.step
+            by_step.append(by_interval[interval_index] if good else None)
         return by_step
 
     return replace(graph, p50_ms=latency_by_step(0.5), p99_ms=latency_by_step(0.99))
@@ -138,6 +140,7 @@ def _source_name(source: int | None) -> str | None:
 
 
 def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, width: int) -> Counts:
+    """Return the sums of one source's points: a row of ``width`` counts for each step."""
     sums = np.zeros((len(starts), width), np.int64)
     for point in points:
         if point.source == source:
@@ -179,7 +182,7 @@ def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -
             if not overlaps:
                 continue
             span = IncidentSpan(id=incident.id, severity=severity, start=start, end=end)
-            # The service works again, but the incident stays open until the recovery has lasted.
+            # An outage without an end may be over already: the incident stays open until the recovery has lasted.
             if end is None and part and part.recovered_at:
                 span = replace(span, recovered_at=part.recovered_at)
             spans.append(span)

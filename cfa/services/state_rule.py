@@ -44,16 +44,16 @@ class ServiceFacts:
     incidents: Sequence[Incident]
     """The service's open and recently closed incidents."""
     open_incidents: Sequence[OpenIncident]
-    """The open incidents that still include the service. Those in which it fails now come first, the worst leading."""
+    """The open incidents that still include the service. Those in which it fails now come first, worst first."""
     maintenance: Mute | None
-    """The service's current maintenance window, or the window of a service that it needs and is failing with."""
+    """The service's current maintenance window, or that of a service that it depends on, if both are failing."""
     is_removed: bool
     """True if the service was removed from the configuration, and no request counters arrive for it."""
     only_job: JobStatus | None
     """The status of the service's scheduled job, if the service has neither checks nor request counters."""
     has_checks: bool
     checks: ServiceStatus | None
-    """What the service's checks say. None until one of them has a result."""
+    """What the service's checks say. None until one of them has a result, even if ``has_checks`` is true."""
     do_canaries_report: bool
     """True if any canary, a process that makes probes, has reported lately."""
     do_all_requests_fail: bool
@@ -84,7 +84,7 @@ def measured_state(facts: ServiceFacts) -> State:
         return State("ok" if is_alive else "unknown")
     if facts.has_checks:
         state = _state_by_checks(facts)
-        # Checks may pass while every real request fails. Counters without requests say nothing: it may just be idle.
+        # Checks may pass while every real request fails. A state that is degraded already keeps its ``since``.
         if facts.do_all_requests_fail and state.name != "degraded":
             return State("degraded")
         return state
@@ -96,6 +96,7 @@ def measured_state(facts: ServiceFacts) -> State:
 def _state_by_checks(facts: ServiceFacts) -> State:
     checks = facts.checks
     if checks is None:
+        # The time of the last probe is given only if the counts are out of date too.
         return State("unknown", None if facts.counts.are_current else facts.counts.last_probe_at)
     if checks.state == "unknown" or not facts.do_canaries_report:
         return State("unknown", checks.last_result_at)
@@ -103,7 +104,8 @@ def _state_by_checks(facts: ServiceFacts) -> State:
         return State("ok")
     # If a service failed again soon after recovering, its alert keeps firing until it has been healthy for ten minutes.
     # During that wait the service works, and is shown as ok.
-    has_recovered = any(each.recovered_at and each.incident.source is Source.CHECKS for each in facts.open_incidents)
+    about_checks = [each for each in facts.open_incidents if each.incident.source is Source.CHECKS]
+    has_recovered = any(each.recovered_at for each in about_checks)
     if checks.state == "firing" and has_recovered:
         return State("ok") if checks.has_recent_result else State("unknown", checks.last_result_at)
     return State("degraded", checks.since)
@@ -115,8 +117,9 @@ def _worst_failure(facts: ServiceFacts) -> Incident | None:
     A silence, unlike maintenance, explains no failure. It only stops notifications, so the service shows as failing.
     """
     for each in facts.open_incidents:
-        # If shop is under maintenance and shares an incident with blog, only shop's alert is muted, and the incident's
-        # ``muted_by`` is empty. So a shared incident counts as planned even without a mute.
+        # During maintenance, a failure is planned if its incident is muted or shared. A shared incident need not be
+        # muted: if shop is under maintenance and fails together with blog, only shop's alert is muted, and the
+        # incident's ``muted_by`` is empty.
         is_planned = facts.maintenance and (each.incident.muted_by or _is_shared(each.incident))
         if each.fails and not is_planned:
             return each.incident
@@ -124,13 +127,14 @@ def _worst_failure(facts: ServiceFacts) -> Incident | None:
 
 
 def _failing_since(facts: ServiceFacts, incident: Incident) -> float:
-    # A shared incident dates from whichever of its services failed first.
+    # A shared incident dates from whichever of its services failed first, so the service's own time is preferred.
     if _is_shared(incident) and facts.checks and facts.checks.since:
         return facts.checks.since
     return incident.first_failure_at
 
 
 def _is_shared(incident: Incident) -> bool:
+    """Return whether the incident groups several services."""
     return len(incident.affected) > 1
 
 

@@ -45,10 +45,10 @@ class LogDestination:
         text = log_entry(notification, self._context)
         try:
             loop = asyncio.get_running_loop()
-            written = await loop.run_in_executor(self._thread, _append_once, self._path, _stamp(notification), text)
+            is_new = await loop.run_in_executor(self._thread, _append_once, self._path, _stamp(notification), text)
         except OSError as error:
             raise DeliveryFailed(f"{self._path}: {error.strerror or error}") from error
-        if written:
+        if is_new:
             logger.warning("%s", text)
 
     async def close(self) -> None:
@@ -78,8 +78,12 @@ def _stamp(notification: Notification) -> str:
 
 
 def _append_once(path: Path, stamp: str, text: str) -> bool:
-    """Append a text, and return True, unless a line near the end of the file ends with its ``stamp`` already."""
+    """Append a text unless it is there already, and return whether it was appended.
+
+    An earlier copy is recognised by a line near the end of the file that ends with ``stamp``.
+    """
     path.parent.mkdir(parents=True, exist_ok=True)
+    # The opener makes a new file readable only by its owner.
     with open(path, "a+b", buffering=0, opener=partial(os.open, mode=0o600)) as file:
         end = file.seek(0, os.SEEK_END)
         file.seek(max(0, end - TAIL_BYTES))
@@ -87,10 +91,10 @@ def _append_once(path: Path, stamp: str, text: str) -> bool:
             return False
         if end >= MAX_BYTES:
             path.replace(f"{path}.1")
-            return _append_once(path, stamp, text)
+            return _append_once(path, stamp, text)  # starts a new, empty file
         data = (text + "\n\n").encode()
         try:
-            while data:
+            while data:  # an unbuffered write may take only a part of the data
                 written = file.write(data)
                 data = data[written:]
         except OSError:

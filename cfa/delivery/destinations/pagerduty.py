@@ -1,7 +1,9 @@
 """Send notifications to PagerDuty through its Events API v2 (shell).
 
 Status 429 and 5xx are temporary failures; a rejected event (400) can succeed only after a configuration change. The
-incident id is the ``dedup_key``, so an event that is sent twice, by either engine of a pair, makes one incident there.
+incident id is the ``dedup_key``, so PagerDuty opens only one incident if an event is sent twice, or by both alarm
+engines of a redundant pair.
+
 API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the event.
 """
 
@@ -26,6 +28,7 @@ class PagerDutyDestination:
     """A destination that keeps one PagerDuty alert for each page, and one for each ticket."""
 
     refresh_seconds: float | None = None
+    """None, because an open incident need not be sent again periodically."""
 
     def __init__(
         self,
@@ -43,7 +46,7 @@ class PagerDutyDestination:
         self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url or PAGERDUTY_URL, access)
 
-    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
+    async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- part of the interface
         """Send the notification's events in order. Raises ``DeliveryFailed``."""
         for event in build_events(notification, self._context, read_secret(self._key), self._dedup_prefix):
             await self._poster.post(event)
@@ -69,8 +72,9 @@ def _build_event(notification: Notification, event: PagerEvent, message: Message
     # acknowledged the incident here, the update passes that on, so that PagerDuty stops escalating.
     if action == "update":
         action = "trigger" if incident.acknowledged_at is None else "acknowledge"
-    # A long key is cut before its suffix, so that a ticket's stays different from the page's.
-    key = (dedup_prefix + incident.id)[: MAX_KEY_CHARS - len(event.suffix)] + event.suffix
+    # The suffix tells an incident's ticket from its page, so a key that is too long is cut before the suffix.
+    chars_before_suffix = MAX_KEY_CHARS - len(event.suffix)
+    key = (dedup_prefix + incident.id)[:chars_before_suffix] + event.suffix
     body: dict[str, Any] = {
         "event_action": action,
         "dedup_key": key,
@@ -102,16 +106,18 @@ def _payload(notification: Notification, message: Message) -> dict[str, Any]:
 
 
 def _details(message: Message) -> dict[str, Any]:
-    """Return a field for each part of the message, and all of it in ``page``, which event rules may match."""
+    """Return a field for each part of the message, and the whole text in ``page`` for PagerDuty's rules to match."""
     details: dict[str, Any] = {"Status": message.lead}
     if message.services:
         details["Services"] = [f"{row.service}: {row.text}" for row in message.services]
-    for label, text, _ in message.facts:
-        details[label] = shorten(f"{details[label]}\n{text}" if label in details else text, MAX_TEXT_CHARS)
+    for label, text, _is_quote in message.facts:
+        # Facts with the same label share one field, with a line for each.
+        field_text = f"{details[label]}\n{text}" if label in details else text
+        details[label] = shorten(field_text, MAX_TEXT_CHARS)
     return details | {"page": shorten(message.text, MAX_TEXT_CHARS)}
 
 
 def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> PagerDutyDestination:
     """Return the client for these settings."""
     key = settings.routing_key_file or SecretText(settings.routing_key or "")
-    return PagerDutyDestination(name, key, context, settings.url, settings, dedup_prefix=config.dedup_prefix)
+    return PagerDutyDestination(name, key, context, settings.url, access=settings, dedup_prefix=config.dedup_prefix)

@@ -26,7 +26,9 @@ class Attendance(msgspec.Struct):
     watched_since: Timestamp = NEVER
     """The end of the latest gap in which no host at all reported."""
     hosts: dict[str, Timestamp] = {}
+    """The latest report of each host."""
     locations: dict[str, Timestamp] = {}
+    """The latest report of any host at each location."""
     resumed_at: dict[str, Timestamp] = {}
     """The time since which each location has reported without a gap."""
 
@@ -39,7 +41,8 @@ class Attendance(msgspec.Struct):
             self.watched_since = at
             self.hosts = {name: seen_at + gap for name, seen_at in self.hosts.items()}
             self.locations = {name: seen_at + gap for name, seen_at in self.locations.items()}
-        if at - self.locations.get(location, NEVER) > GAP_SECONDS:
+        location_gap = at - self.locations.get(location, NEVER)
+        if location_gap > GAP_SECONDS:
             self.resumed_at[location] = at
         self.reported_at = at
         self.hosts[host] = at
@@ -62,7 +65,8 @@ class Attendance(msgspec.Struct):
     def unbroken_seconds(self, location: str, since: float = NEVER) -> float:
         """Return the length of a location's latest run of reports without a gap, counting only from ``since`` on."""
         unbroken_since = max(since, self.watched_since, self.resumed_at.get(location, NEVER))
-        return self.locations.get(location, NEVER) - unbroken_since
+        latest_report_at = self.locations.get(location, NEVER)
+        return latest_report_at - unbroken_since
 
     def is_caught_up(self, location: str) -> bool:
         """Return whether a location has reported for so long that no result can be left in its spool."""

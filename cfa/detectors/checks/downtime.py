@@ -23,6 +23,7 @@ from cfa.statistics.spans import Stretch, worst_of
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MAX_STRETCHES = 256
+"""If an alert has more ended stretches than this, neighbouring ones are joined."""
 
 
 def whole_second(at: float) -> float:
@@ -51,6 +52,7 @@ class DownCheck(msgspec.Struct, kw_only=True):
         """Return the check's downtime up to ``at``, or up to when its results stopped if that was earlier."""
         if self.is_known_at(at):
             return Stretch(self.since, at, self.share)
+        # ``known_until`` includes a grace period for the result to arrive, which is not downtime.
         stopped_at = whole_second(self.known_until - GRACE_SECONDS)
         return Stretch(self.since, max(self.since, stopped_at), self.share)
 
@@ -58,7 +60,8 @@ class DownCheck(msgspec.Struct, kw_only=True):
         """Set the share of the check's addresses that are down, given all its targets by address."""
         # An empty address means that the whole check is down. Either the check has a single address, or the DNS lookup
         # for all of its addresses has failed.
-        if not all(self.addresses):
+        has_empty_address = not all(self.addresses)
+        if has_empty_address:
             self.share = 1.0
             return
         # An address that has not succeeded since the outage began is not known to work, and does not count.
@@ -82,13 +85,16 @@ class DowntimeMeter(msgspec.Struct):
     sampled_until: Timestamp = NEVER
     """The end of the latest stretch of sampled downtime."""
     scope: Scope | None = None
-    """The check, address and zone that all failing targets had in common, as far as they had any.
+    """What all failing targets had in common: any of their check, address and zone. None before the first failure.
 
-    It goes into the uptime record, where it shows whether maintenance of a part of the service covers the downtime.
+    It goes into the uptime record. There it decides whether maintenance of, say, a single zone covers the downtime.
     """
 
     def widen_scope(self, check: str, address: str, zone: str | None) -> None:
-        """Add a failing target to ``scope``, which keeps only what this target shares with the earlier ones."""
+        """Add a failing target to ``scope``, which keeps only what this target shares with the earlier ones.
+
+        A scope with fewer keys is wider: after a check has failed at two addresses, the scope names no address.
+        """
         # In a scope, a check is called "endpoint" and an address "router".
         of_target = {"endpoint": check, "router": address, "zone": zone or ""}
         so_far = of_target if self.scope is None else self.scope
@@ -103,6 +109,7 @@ class DowntimeMeter(msgspec.Struct):
         down or come up. A new stretch begins whenever the failing addresses change. An outage shorter than
         ``min_seconds`` is not added here, because :meth:`sample` counts its failures.
         """
+        # A target adds downtime while it is down, unless enough other locations still reach it.
         addresses = [address for address, target in targets.items() if target.adds_downtime]
         failures = (vote.failed_at for address in addresses for vote in targets[address].votes.values())
         failed_at = max(failures, default=NEVER)
@@ -120,7 +127,7 @@ class DowntimeMeter(msgspec.Struct):
             return
 
         previous.update_share(targets)
-        # The same addresses still fail, and the results had no gap, so the stretch goes on.
+        # If the same addresses still fail, and the results had no gap, the stretch goes on.
         if addresses == previous.addresses and previous.is_known_at(failed_at):
             previous.known_until = max(previous.known_until, known_until)
             return
@@ -155,7 +162,7 @@ class DowntimeMeter(msgspec.Struct):
             return
         # The stretches are laid end to end. If they overlapped, the overlap would count only once.
         start = max(at, self.sampled_until)
-        self.sampled_until = start + agreed_seconds - self.sampled_seconds
+        self.sampled_until = start + agreed_seconds - self.sampled_seconds  # only the seconds not yet counted
         self.sampled_seconds = agreed_seconds
         self.add(Stretch(start, self.sampled_until))
 
@@ -163,13 +170,14 @@ class DowntimeMeter(msgspec.Struct):
         """Add a stretch that has ended."""
         self.ended.append(stretch)
         if len(self.ended) > MAX_STRETCHES:
+            # ``worst_of`` removes overlaps: where stretches overlap, it keeps the one with the highest share.
             self.ended = _condensed([part for _, part in worst_of(self.ended)])
 
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return the downtime up to ``at``, in order and without overlaps."""
         ongoing = [down.until(at) for down in self.down.values()]
-        parts = [part for _, part in worst_of([*self.ended, *ongoing])]
-        return tuple(Stretch(part.start, min(part.end, at), part.share) for part in parts if part.start < at)
+        without_overlaps = [part for _, part in worst_of([*self.ended, *ongoing])]
+        return tuple(Stretch(part.start, min(part.end, at), part.share) for part in without_overlaps if part.start < at)
 
 
 def _changed_at(target: Target, timing: Timing) -> float:
@@ -180,6 +188,7 @@ def _changed_at(target: Target, timing: Timing) -> float:
     # When locations send a backlog of results, the first success to arrive may be from long after the recovery. The
     # outage therefore ends no later than the result that was due after its last failure.
     next_result_at = target.down_until + timing.interval_seconds + timing.timeout_seconds
+    # ``down_until`` is the last failure that proves the outage. It stands in if the target is not up yet.
     return min(target.up_since or target.down_until, next_result_at)
 
 
@@ -187,14 +196,15 @@ def _condensed(stretches: list[Stretch], max_seconds: float = 10.0) -> list[Stre
     """Join neighbouring stretches until at most half of ``MAX_STRETCHES`` are left.
 
     A joined stretch includes the healthy time between its parts, and gets a lower share so that the downtime stays the
-    same.
+    same. It is at most ``max_seconds`` long, a limit that is doubled until few enough stretches are left.
     """
     joined = stretches[:1]
     for stretch in stretches[1:]:
         last = joined[-1]
-        seconds = stretch.end - last.start
-        if seconds <= max_seconds:
-            joined[-1] = Stretch(last.start, stretch.end, share=(last.seconds + stretch.seconds) / seconds)
+        joined_seconds = stretch.end - last.start
+        if joined_seconds <= max_seconds:
+            downtime_seconds = last.seconds + stretch.seconds
+            joined[-1] = Stretch(last.start, stretch.end, share=downtime_seconds / joined_seconds)
         else:
             joined.append(stretch)
     if len(joined) > MAX_STRETCHES // 2:

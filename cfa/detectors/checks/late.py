@@ -29,6 +29,7 @@ from fivenines_core.wire.series import CutOff
 WAIT_SECONDS = 60.0
 """The longest wait for another location's spool, after the latest late failure has arrived."""
 MAX_RUNS = 500
+"""The most runs that are kept for one service. Beyond that, a failure starts no new run."""
 HINDSIGHT_SECONDS = 600.0
 """For this long, late runs are kept even though a known outage covers them.
 
@@ -68,7 +69,7 @@ class LateOutage(NamedTuple):
 
     @property
     def has_ended(self) -> bool:
-        """True if enough of its runs have ended."""
+        """True if so many of its runs have ended that the rest are no quorum."""
         return self.ended_at != NOT_YET
 
     def is_blip(self, votes: ServiceVotes, now: float) -> bool:
@@ -84,7 +85,8 @@ class LateOutage(NamedTuple):
         if votes.history.was_announced(self.started_at, self.ended_at):
             return True
         # A recorded blip covers only a blip. A longer outage at the same time has yet to be announced.
-        return self.is_blip(votes, now) and self.started_at < votes.history.recorded_until
+        latest_recorded_end = votes.history.recorded_until
+        return self.is_blip(votes, now) and self.started_at < latest_recorded_end
 
     def merged_with(self, later: "LateOutage") -> "LateOutage":
         """Return a single outage that covers this outage and a later, overlapping one."""
@@ -111,9 +113,9 @@ class LateOutage(NamedTuple):
             votes.add_target(alert, run.target)
             alert.counts.add_failures_of(run.counts)
             if run.up_host:
-                alert.counts.add_successes(1, run.up_host)
-        share = max(self._share(key.check, votes.results) for key in alert.targets)
-        alert.downtime.add(Stretch(whole_second(self.started_at), ended_at, share))
+                alert.counts.add_successes(1, run.up_host)  # the success that ended the run
+        worst_share = max(self._share(key.check, votes.results) for key in alert.targets)
+        alert.downtime.add(Stretch(whole_second(self.started_at), ended_at, worst_share))
         return alert
 
     def _share(self, check: str, results: ServiceResults) -> float:
@@ -144,9 +146,11 @@ class LateResults(msgspec.Struct):
         """
         at = failure.example.at
         run = self._latest(failure.target, failure.location)
-        # A gap in the results ends a run, because unwatched time is not downtime.
-        if run and run.up_at == NOT_YET and at - run.until > results.timing(failure.target.check).unknown_seconds:
-            run.up_at = run.until
+        if run and run.up_at == NOT_YET:
+            # A gap in the results ends a run, because unwatched time is not downtime.
+            max_gap_seconds = results.timing(failure.target.check).unknown_seconds
+            if at - run.until > max_gap_seconds:
+                run.up_at = run.until
         if run is None or at >= run.up_at:
             target = results.get(failure.target)
             if not is_late or target is None or len(self.runs) >= MAX_RUNS:
@@ -159,10 +163,12 @@ class LateResults(msgspec.Struct):
             self.arrived_at = now
 
     def add_success(self, key: TargetKey, location: str, host: str, second: float, timing: Timing) -> None:
-        """End a location's run of failures."""
+        """End a location's run of failures at a success, whose probe started in the whole ``second``."""
         run = self._latest(key, location)
         if run and run.until < second < run.up_at:
-            run.up_at = min(second, run.until + timing.unknown_seconds)
+            # If the success comes after a long gap, the run lasts only until its last failure was too old to count.
+            last_failure_lapses_at = run.until + timing.unknown_seconds
+            run.up_at = min(second, last_failure_lapses_at)
             run.up_host = host
 
     def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
@@ -182,6 +188,7 @@ class LateResults(msgspec.Struct):
             return True
         for run in self.runs:
             target = results.get(run.target)
+            # A run that has not ended has an infinite ``up_at``, so every location is still behind it.
             if target and any(vote.last_at < run.up_at for vote in target.votes.values()):
                 return False
         return True
@@ -216,10 +223,12 @@ class LateResults(msgspec.Struct):
     def outages(self, results: ServiceResults, quorum: int | None) -> list[LateOutage]:
         """Return the outages in order of their start. Overlapping outages of several targets are merged."""
         found: list[LateOutage] = []
-        for key in dict.fromkeys(run.target for run in self.runs):
+        distinct_keys = dict.fromkeys(run.target for run in self.runs)
+        for key in distinct_keys:
             if target := results.get(key):
                 late_runs = [run for run in self.runs if run.target == key and run.location in target.votes]
-                found += _vote([*late_runs, *_punctual_runs(key, target, late_runs)], target, quorum)
+                all_runs = [*late_runs, *_punctual_runs(key, target, late_runs)]
+                found += _vote(all_runs, target, quorum)
 
         merged: list[LateOutage] = []
         for outage in sorted(found, key=lambda each: each.started_at):
@@ -248,7 +257,8 @@ def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[FailureRu
     for location, vote in target.votes.items():
         if vote.failed_at == NEVER or location in late_locations:
             continue
-        if vote.resumed_at > vote.failed_at:  # a gap in its results has ended it
+        has_gap_since_failure = vote.resumed_at > vote.failed_at
+        if has_gap_since_failure:
             up_at = vote.failed_at
         elif vote.is_up:
             up_at = vote.up_since
@@ -261,6 +271,9 @@ def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Ite
     """Yield an outage for each moment at which a run began and a quorum of locations were failing.
 
     The quorum is taken among the locations that were probing at that moment.
+
+    Suppose that two locations are needed. Paris fails from 12:00 to 12:10, and London from 12:02 to 12:15. The outage
+    starts at 12:02, is proven until 12:10, and ends with the next success in Paris.
     """
     for start in sorted({run.since for run in runs}):
         down = tuple(run for run in runs if run.since <= start < run.up_at)
@@ -272,7 +285,8 @@ def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Ite
         proven_until = nth_latest((run.until for run in down), needed)
         # The failures must go on past the start. A single failure at each location proves no outage.
         if proven_until > start:
-            yield LateOutage(start, proven_until, nth_latest((run.up_at for run in down), needed), down)
+            ended_at = nth_latest((run.up_at for run in down), needed)
+            yield LateOutage(start, proven_until, ended_at, down)
 
 
 def _was_probing(vote: Vote, at: float) -> bool:

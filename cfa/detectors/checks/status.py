@@ -26,7 +26,7 @@ class ServiceStatus(NamedTuple):
 
 
 def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceStatus:
-    """Return the state of a service with these votes and this outage alert."""
+    """Return a service's state, given its locations' latest results (``votes``) and its outage alert, if any."""
     has_recent_result = _has_recent_result(votes, outage, at)
     state: Literal["healthy", "pending", "firing", "unknown"]
     if outage and outage.has_fired:
@@ -37,8 +37,8 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
         state = "pending"
     else:
         state = "healthy"
-    results = (target.last_at for check in votes.results.checks.values() for target in check.targets.values())
-    last_result_at = max(results, default=NEVER)
+    result_times = (target.last_at for check in votes.results.checks.values() for target in check.targets.values())
+    last_result_at = max(result_times, default=NEVER)
     seconds, reason = page_after(votes.service, had_short_outage=votes.history.had_short_outage(at))
     return ServiceStatus(
         state=state,
@@ -53,8 +53,10 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
 
 def _has_recent_result(votes: ServiceVotes, outage: Alert | None, at: float) -> bool:
     """Return whether one of a service's checks has a result that shows its present state."""
-    # If it is down without an alert, somebody has resolved it by hand, and no result has come since.
+    # A target is one check at one address. The suspects are the targets that are down or have failed lately, and a
+    # target's ``voters`` is the number of locations that had a recent result when it was last evaluated.
     is_down = any(target.adds_downtime and target.voters > 0 for target in votes.suspects.values())
+    # If the service is down without an alert, somebody has resolved the alert by hand, and no result has come since.
     if is_down and outage is None:
         return False
     for name, check in votes.results.checks.items():
@@ -63,7 +65,9 @@ def _has_recent_result(votes: ServiceVotes, outage: Alert | None, at: float) -> 
             for vote in target.votes.values():
                 # Without an alert, only a good result shows health: a single failure proves nothing either way.
                 proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
-        is_recent = at - proven_at <= votes.results.timing(name).unknown_seconds
+        max_age_seconds = votes.results.timing(name).unknown_seconds
+        is_recent = at - proven_at <= max_age_seconds
+        # A check that was removed from the configuration, and is no longer probed, says nothing about the present.
         if is_recent and not votes.environment.is_removed(name, proven_at):
             return True
     return False
