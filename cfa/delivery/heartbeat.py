@@ -21,13 +21,14 @@ from fivenines_core.wire.api_monitoring import HeartbeatState
 logger = logging.getLogger("cfa.delivery.heartbeat")
 
 ALIVE_PERIODS = 4
-"""A watchdog alert expires after this many missed heartbeats, as Prometheus' alerts do.
+"""The number of missed heartbeats after which the watchdog alert expires. Prometheus uses the same for its alerts.
 
-If the receiver is Alertmanager, each heartbeat renews one alert, the *watchdog alert*, whose end is the alarm.
+If the receiver is Alertmanager, each heartbeat renews one alert, the *watchdog alert*. Its expiry raises the alarm.
 """
 NOT_COUNTED = "OK ("
-"""healthchecks.io sends ``OK (not found)`` and ``OK (rate limited)`` with status 200.
+"""The start of a response which says that the heartbeat was not counted.
 
+healthchecks.io sends ``OK (not found)`` and ``OK (rate limited)`` with status 200.
 Source: healthchecks/healthchecks issue 553.
 """
 IGNORED_SECONDS = 15.0
@@ -67,7 +68,9 @@ class HeartbeatSender:
 
     def _retry_seconds(self) -> float:
         """Return the wait after a missed heartbeat, short enough for several tries before the receiver alerts."""
-        return max(1.0, min(10.0, self._config.every_seconds / 6), self._wait_seconds)
+        # Try six times in each period, but 1 to 10 seconds apart. The receiver may ask for a longer wait.
+        usual_seconds = max(1.0, min(10.0, self._config.every_seconds / 6))
+        return max(usual_seconds, self._wait_seconds)
 
     async def beat(self) -> str:
         """Send one heartbeat if the engine is alive, and return ``sent``, ``failed`` or ``withheld``."""
@@ -78,7 +81,7 @@ class HeartbeatSender:
         try:
             await self._send(now)
         except DeliveryFailed as error:
-            if self.error is None:
+            if self.error is None:  # log only the first of a run of failures
                 logger.warning("the heartbeat does not get through: %s", error)
             self.error = str(error)
             self._wait_seconds = error.wait_seconds

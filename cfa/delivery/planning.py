@@ -65,9 +65,10 @@ class Planner:
         self.refresh: Refresh = _as_it_is
 
     def plan(self, event: IncidentEvent, now: float | None = None) -> tuple[Notification, ...]:
-        """Return the notifications that an incident's new version calls for."""
+        """Return the notifications that an incident's new version calls for. ``now`` defaults to the event's time."""
         tracked = self._track(event.incident)
-        return tuple(self._plan_incident(tracked, (), event.at, now or event.at, _as_it_is))
+        # The event has just brought the current figures, so they need no refresh.
+        return tuple(self._plan_incident(tracked, overdue=(), at=event.at, now=now or event.at, refresh=_as_it_is))
 
     def plan_due(self, at: float, now: float, overdue: Sequence[Notification] = ()) -> list[Notification]:
         """Return the reminders, escalations and fallback messages that have become due.
@@ -80,14 +81,15 @@ class Planner:
 
         planned = []
         finished = []
-        for name, tracked in self.tracked.items():
-            if tracked.incident.state == "open" or name in overdue_by_incident:
+        for incident_id, tracked in self.tracked.items():
+            if tracked.incident.state == "open" or incident_id in overdue_by_incident:
                 # The incident's latest event may be hours old, so its figures are refreshed.
-                planned += self._plan_incident(tracked, overdue_by_incident.get(name, ()), at, now, self.refresh)
+                planned += self._plan_incident(tracked, overdue_by_incident.get(incident_id, ()), at, now, self.refresh)
             else:
-                finished.append(name)
-        for name in finished[:-MAX_CLOSED_KEPT]:
-            del self.tracked[name]
+                finished.append(incident_id)
+        # Forget the oldest closed incidents, and keep the last MAX_CLOSED_KEPT.
+        for incident_id in finished[:-MAX_CLOSED_KEPT]:
+            del self.tracked[incident_id]
         return planned
 
     def _track(self, incident: Incident) -> TrackedIncident:
@@ -103,7 +105,9 @@ class Planner:
     ) -> list[Notification]:
         routings = self._routings(tracked, overdue, now)
         planned = []
-        for destination in dict.fromkeys((*routings, *tracked.records)):
+        # Plan once for each destination that is owed an alert now, or that was told of the incident earlier.
+        destinations = dict.fromkeys((*routings, *tracked.records))
+        for destination in destinations:
             # The messages planned so far in this loop are already recorded as sent. An exception at one destination
             # must not escape, or those messages would be lost.
             try:
@@ -127,13 +131,14 @@ class Planner:
             message = self._next_message(context, refresh)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
             self.faults.handle(f"incident {context.tracked.incident.id}", error)
-            message = plain_message(context)
+            message = plain_message(context)  # a simple page or all-clear, so that the exception loses neither
 
         planned = []
         if message:
             message = replace(message, address=self.routes.addresses[context.destination])
             if self._is_worth_sending(message, context.tracked.incident):
                 planned.append(message)
+            # A message that is not worth sending is recorded too, so that it is not planned again.
             context.record.add(message, context.now)
         if context.record.told:
             context.tracked.records[context.destination] = context.record
@@ -145,9 +150,10 @@ class Planner:
         if _awaits_other_recoveries(context, steps):
             return None
         heading = choose_heading(context, steps)
-        if heading is None:
+        if heading is None:  # no step needs a message
             context.record.told = {service: step.told for service, step in steps.items() if step.told}
             return None
+        # ``shown`` is the incident as this destination's message presents it.
         shown = shown_incident(context, refresh(context.tracked.incident), steps, heading.kind)
         return pack(context, steps, heading, shown)
 
@@ -165,8 +171,10 @@ class Planner:
 
     def _match_record_to_alerts(self, record: Record, tracked: TrackedIncident) -> None:
         """Keep a record under the names that the alerts have now, so that a renamed service is not paged again."""
+        # An older release may have recorded one entry for the whole incident, instead of one for each service.
         older_releases.divide_by_service(record, tracked)
-        if record.told.keys() <= tracked.alerts.keys():
+        are_all_names_current = record.told.keys() <= tracked.alerts.keys()
+        if are_all_names_current:
             return
         renamed = {}
         for service, told in record.told.items():
@@ -200,7 +208,8 @@ class Planner:
         # number that was used before would be dropped as a duplicate.
         for stored_name, numbers in counts.items():
             if destination := self.routes.aliases.get(stored_name):
-                tracked.records.setdefault(destination, Record()).counts |= numbers
+                record = tracked.records.setdefault(destination, Record())
+                record.counts |= numbers  # keeps the higher number of each kind
         for last in sent:
             if destination := self.routes.name_for(last.destination, last.address):
                 self._recall_record(tracked, destination, last, counts[last.destination], now)
@@ -208,7 +217,8 @@ class Planner:
         # that were told of it, and their records have only just been rebuilt.
         self._track(incident)
         for destination in tracked.records:
-            context = self._context(tracked, destination, tracked.routed.get(destination, {}), now, now)
+            routings = tracked.routed.get(destination, {})
+            context = self._context(tracked, destination, routings, at=now, now=now)
             self.faults.run(f"incident {incident.id}", self._repeat_silent_steps, context)
 
     def _recall_record(
@@ -243,11 +253,16 @@ def _awaits_other_recoveries(context: PlanningContext, steps: Steps) -> bool:
     if not due or not still_open:
         return False
     for service, step in due.items():
-        is_urgent = step.reason != CHANGED or service not in tracked.parts
-        if is_urgent:
+        # Only the news that a service has recovered, or fails at other checks, may wait. Its reason is CHANGED.
+        # ``parts`` describes how each service fails, and is empty for an incident that is a single alert.
+        may_wait = step.reason == CHANGED and service in tracked.parts
+        if not may_wait:
             return False
-        if step.kind == "resolve" and abs(context.at - tracked.alerts[service].changed_at) >= MERGE_SECONDS:
-            return False
+        if step.kind == "resolve":
+            ended_at = tracked.alerts[service].changed_at
+            has_waited_enough = abs(context.at - ended_at) >= MERGE_SECONDS  # abs(), as the clock may be set back
+            if has_waited_enough:
+                return False
     return all(_ends_soon(context, service) for service in still_open)
 
 
@@ -258,7 +273,7 @@ def _ends_soon(context: PlanningContext, service: str) -> bool:
     stay open for much longer after the last failure.
     """
     part = context.tracked.parts[service]
-    is_partial_failure = part.down_since == NEVER
+    is_partial_failure = part.down_since == NEVER  # no check has failed all of its probes
     if part.returns or is_partial_failure:
         return False
     return not context.is_failing(context.tracked.incident, service)

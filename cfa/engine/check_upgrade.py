@@ -36,12 +36,13 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
         if old.incident is not None and is_only_about_checks:
             scan.open.remove(old)
             alerts = _to_alerts(evaluator, old, old.incident, failures)
-            _update_triage(evaluator, evaluator.checks.adopt(old.incident, alerts))
+            moved_incident = evaluator.checks.adopt(old.incident, alerts)
+            _update_triage(evaluator, moved_incident)
     # The scan keeps a score, its evidence, for each scope; ``node`` is a scope's index. Failed checks have raised these
     # scores, so clear all but those of the alerts that stay, and drop the candidates for new alerts.
     is_still_open = np.zeros(evaluator.statistics.evidence.size, np.bool_)
     is_still_open[[alert.node for alert in scan.open]] = True
-    evaluator.statistics.evidence.reset(is_still_open)
+    evaluator.statistics.evidence.reset(keep=is_still_open)
     scan.forget_candidates()
 
 
@@ -50,9 +51,10 @@ def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
     triaged = evaluator.triage.incidents.get(incident.id)
     if triaged is None:
         return
-    # For an incident without alerts, ``alerts_of`` derives them from the incident's own fields.
-    whole = replace(triaged.view(incident), alerts=())
-    triaged.alerts = list(alerts_of(whole))
+    # ``view`` adds what triage knows, such as the acknowledgement. With its old alerts removed, ``alerts_of`` derives
+    # new ones from the fields of the incident as a whole.
+    without_alerts = replace(triaged.view(incident), alerts=())
+    triaged.alerts = list(alerts_of(without_alerts))
     triaged.incident = incident
 
 
@@ -65,16 +67,24 @@ def _to_alerts(
     """
     last_failure_at = old.tally.last_failure_at
     stored_examples = msgspec.convert(old.tally.examples, list[FailureExample], from_attributes=True)
-    examples = {example.endpoint: example for example in stored_examples}
-    main_reason = max(incident.reasons, key=lambda reason: incident.reasons[reason], default="failed")
+    example_by_check = {example.endpoint: example for example in stored_examples}
+    failures_by_reason = incident.reasons
+    main_reason = max(failures_by_reason, key=lambda reason: failures_by_reason[reason], default="failed")
 
     alerts: dict[str, Alert] = {}
     for path, count in failures.items():
-        subject = Subject(path.table, path.endpoint or path.table, path.router, path.router_zone, path.observer_zone)
+        subject = Subject(
+            service=path.table,
+            check=path.endpoint or path.table,
+            address=path.router,
+            zone=path.router_zone,
+            location=path.observer_zone,
+        )
         key = TargetKey(subject.check, subject.address or NO_ADDRESS)
-        example = examples.get(subject.check) or FailureExample(
+        example = example_by_check.get(subject.check) or FailureExample(
             at=last_failure_at, host=path.host, reason=main_reason, endpoint=subject.check, operation=path.operation
         )
+        # The old counts lack these details, so each failure is taken for an ordinary one of a scheduled probe.
         failure = Failure(key, subject.location, is_planned=True, is_wrong_response=False, phase=None, example=example)
 
         alert = alerts.setdefault(subject.service, _firing_alert(subject.service, incident))
@@ -90,9 +100,11 @@ def _to_alerts(
             target.down_from = last_failure_at
             target.down_until = last_failure_at
 
+    # A single service keeps the incident's scope, because a newly computed one might differ and be announced as a
+    # change. With several services, each gets the scope of its own failing targets.
     for alert in alerts.values():
         if len(alerts) == 1:
-            alert.scope = incident.scope  # a newly computed scope might differ, and be announced as a change
+            alert.scope = incident.scope
         else:
             evaluator.checks.monitor(alert.service).votes.update_scope(alert)
     return sorted(alerts.values(), key=lambda alert: alert.service)

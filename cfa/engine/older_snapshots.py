@@ -37,6 +37,7 @@ def upgrade(state: dict[str, Any]) -> dict[str, Any]:
     for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet"):
         state.setdefault(name, {})
     last_report_at = max(state["heard_at"].values(), default=NEVER)
+    # If the time of the latest feed entry was not stored, the latest report of a canary stands in for it.
     state["scalars"].setdefault("feed_at", min(state["scalars"]["at"], last_report_at))
     state["checks"] = _upgrade_checks(state)
     if state["version"] <= 5:
@@ -53,6 +54,7 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     if state["version"] <= 10:
         move_check_incidents(evaluator)
     if state["version"] <= 11:
+        # Give the detector for locations each known canary host's location, and the time of its latest report.
         evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
 
 
@@ -60,7 +62,8 @@ def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:
     """Gather each detector's state under one key. ``scan`` and ``counters`` are left out if they were never used."""
     state["rules"] = {name: state.pop(name) for name in ("others", "durability", "refused", "expiring", "stale")}
     scan = {name: state.pop(name) for name in ("open", "closed", "candidates")} | state["scalars"]
-    if scan["failed_at"] is not None or scan["open"] or state["recused"]:
+    has_seen_failure = scan["failed_at"] is not None
+    if has_seen_failure or scan["open"] or state["recused"]:
         state["scan"] = scan
     counters = state.pop("counters", None)
     # The list of tables that canaries probe used to be stored within ``counters``, as ``asked``.
@@ -79,10 +82,12 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
     checks = state["checks"]
     monitors = {}
     for name, row in checks.get("monitors", {}).items():
-        # ``test`` is the statistical test for chronic failures. ``late`` is empty if the row predates that last field.
+        # Only ``alerts`` is converted; the other fields just move. ``test`` is the statistical test for chronic
+        # failures. ``late`` is a list of the row's last field, or is empty if the row is too old to have that field.
         results, test, history, alerts, suspects, failures, recent_results, isolated, *late = row
         for alert in alerts.values():
-            # A return is an outage that came back soon after it was resolved. The flag has become a record.
+            # A return is an outage that came back soon after it was resolved. The old flag ``is_return`` becomes the
+            # record ``returns``.
             if alert.get("is_return"):
                 alert["returns"] = {"since": alert["unbroken_since"] or alert["started_at"]}
         location_alerts = {alert["location"]: alert for alert in alerts.values() if alert["kind"] == "location"}
@@ -94,7 +99,8 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
         monitors[name] = [votes, outage_rule, location_rule, chronic_rule]
     # ``attendance`` records when each canary host and location last reported. The hosts are sorted by that time, so
     # that in "locations" the latest report among a location's hosts overwrites the earlier ones.
-    hosts = dict(sorted(state["heard_at"].items(), key=lambda item: item[1]))
+    heard_at = state["heard_at"]
+    hosts = {host: heard_at[host] for host in sorted(heard_at, key=heard_at.get)}
     attendance = {
         "reported_at": checks.get("reported_at") or max(hosts.values(), default=0.0),
         "watched_since": checks.get("watched_since", 0.0),
@@ -108,12 +114,14 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
     """Move the incidents that version 5 stores with each detector into the shared ``others`` component."""
+    masked_key, _ = LEGACY_COUNTER_DETECTORS["masked"]
+    uncovered_key, _ = LEGACY_COUNTER_DETECTORS["uncovered"]
     # Each old detector's key in the snapshot → the key of its open incident in ``others``.
     keys = {
-        "masked": LEGACY_COUNTER_DETECTORS["masked"][0],
+        "masked": masked_key,
         "durability": archive.KEY,
         "blindness": no_canaries.KEY,
-        "uncovered": LEGACY_COUNTER_DETECTORS["uncovered"][0],
+        "uncovered": uncovered_key,
     }
     open_by_key = {key: state[name]["incident"] for name, key in keys.items()}
     closed = [incident for name in keys for incident in state[name]["closed"]]
@@ -131,21 +139,24 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     This applies to the scope index, the alerts and the incidents. Otherwise an open incident would no longer match its
     scope, and would page again.
     """
-    tables: dict[str, set[str | None]] = {}
+    # A path's ``table`` is either a DynamoDB table or, for a check, the service's name. ``service_of`` returns None for
+    # the first, and the name for the second. A name becomes a service only if no DynamoDB probe has used it too.
+    services_by_table: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
-        tables.setdefault(path.table, set()).add(service_of(path.table, path.operation))
-    # ``tables`` maps each name stored as a table to the services that it stood for, with None for a DynamoDB table.
-    # A check stores its service's name there. A name becomes a service only if no DynamoDB probe has used it too.
-    services = {table for table, owners in tables.items() if owners == {table}}
+        services_by_table.setdefault(path.table, set()).add(service_of(path.table, path.operation))
+    services = {table for table, owners in services_by_table.items() if owners == {table}}
+    # A scope of the kind "table" has a single value, the name.
     nodes = [
         ["service" if family == "table" and values[0] in services else family, values]
         for family, values in state["cube"]["nodes"]
     ]
-    alerts = [*state["open"], *state["closed"], *(candidate["case"] for _, candidate in state["candidates"])]
+    candidate_alerts = [candidate["case"] for _, candidate in state["candidates"]]
+    alerts = [*state["open"], *state["closed"], *candidate_alerts]
     for alert in alerts:
-        alert["kind"] = nodes[alert["node"]][0]
-    for owner in [*alerts, *state["desk"]["dossiers"]]:
-        incident = owner["incident"]
+        scope_kind, _ = nodes[alert["node"]]
+        alert["kind"] = scope_kind
+    for alert_or_dossier in [*alerts, *state["desk"]["dossiers"]]:
+        incident = alert_or_dossier["incident"]
         if incident is not None and incident["scope"].get("table") in services:
             incident["scope"] = {"service": incident["scope"]["table"]}
     return state | {"cube": state["cube"] | {"nodes": nodes}}
@@ -154,7 +165,9 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
 def _adopt_legacy_incidents(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Hand the open incidents of the two counter detectors of version 7 and earlier to the current detector."""
     for name, (key, vantage) in LEGACY_COUNTER_DETECTORS.items():
+        # The snapshot's ``others`` has been loaded as the tickets of ``rules``, so the incident is taken from there.
         incident = evaluator.rules.tickets.open.pop(key, None)
         if incident is not None:
+            # A scope of the kind "table" has a single value, the name.
             tables = [values[0] for family, values in state[name]["nodes"] if family == "table"]
             evaluator.require_counters().adopt(incident, vantage, tables)

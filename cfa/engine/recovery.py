@@ -26,17 +26,17 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     """Return the cells in which a canary got a response. A throttled request counts; a refused connection does not.
 
     For a check, any result counts: a user's service may be down from the start, and then the monitoring still works.
-    ``rare_operations`` are left out, because they are probed too rarely to wait for. So are the extra probes that
-    double-check another host's failure, because they belong to no cell.
+    ``rare_operations`` are left out, because they are probed too rarely to wait for. Only scheduled probes count
+    (``Level.ATTEMPT``). The extra probes that double-check another host's failure belong to no cell.
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
     # A ping that the canary is not permitted to send will never get a response. Its cell counts as responding, so that
     # the engine does not wait forever. A ticket tells the operator about the missing permission.
     cells = {
-        (entry.zone, each.endpoint, each.operation.value, each.connection.value)
-        for each in entry.unobserved
-        if each.reason == "ping_not_permitted"
+        (entry.zone, unprobed.endpoint, unprobed.operation.value, unprobed.connection.value)
+        for unprobed in entry.unobserved
+        if unprobed.reason == "ping_not_permitted"
     }
     for reading in entry.readings:
         series = reading.series
@@ -50,6 +50,7 @@ def _has_response(reading: Reading) -> bool:
     if is_check(reading.series.operation):
         return any(reading.counts.values())
     outcomes = [outcome for outcome, count in reading.counts.items() if count]
+    # An excluded outcome is a throttled request or the customer's own mistake. Either way, the server has responded.
     return any(outcome is Outcome.SUCCESS or outcome.is_excluded for outcome in outcomes)
 
 
@@ -63,7 +64,7 @@ def differences(stored: Sequence[Incident], known: Sequence[Incident], at: float
     known_ids = {incident.id for incident in known}
     stored_ids = {incident.id for incident in stored}
     events = []
-    for incident in reversed(known):  # the oldest first
+    for incident in reversed(known):  # ``known`` has the newest first, and the events begin with the oldest
         if incident.state == "open" or incident.id in stored_ids:
             events.append(IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES))
     for incident in stored:

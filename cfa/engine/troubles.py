@@ -21,7 +21,7 @@ POLL_SECONDS = 3.0
 
 
 class TroubleMonitor:
-    """A background task. A collector that does not respond keeps the troubles that it reported last."""
+    """A background task that polls for troubles. If a collector does not respond, its last report stays in force."""
 
     def __init__(
         self,
@@ -47,10 +47,12 @@ class TroubleMonitor:
         await asyncio.gather(*map(self._fetch, self._remote))
         reports = self._reports()
         now = self._clock()
-        # ``since`` makes the committer pass the recently closed tickets to ``evaluate`` as well as the open ones.
-        # Otherwise a ticket that an operator has resolved by hand would open again while its trouble lasts.
-        since = min((trouble.since for trouble in current(reports, now)), default=None)
-        await self._committer.decide(partial(evaluate, reports, now=now, watched_since=self._started_at), since=since)
+        oldest_began_at = min((trouble.since for trouble in current(reports, now)), default=None)
+        # The committer calls ``events_for`` with the stored incidents, and commits the events that it returns.
+        events_for = partial(evaluate, reports, now=now, watched_since=self._started_at)
+        # It passes the open incidents, and those closed after ``since``. Without the closed ones, an incident that an
+        # operator has resolved by hand would open again while its trouble lasts.
+        await self._committer.decide(events_for, since=oldest_began_at)
 
     async def _fetch(self, collector: CollectorClient) -> None:
         with contextlib.suppress(FeedUnavailable, FeedGap):
@@ -63,14 +65,15 @@ class TroubleMonitor:
             reports += remote
         merged: dict[tuple[TroubleKind, str], Trouble] = {}
         for report in sorted(reports, key=_precedence):
-            merged[report.kind, report.component] = report
+            merged[report.kind, report.component] = report  # a later report replaces an earlier one
         return list(merged.values())
 
 
 def _precedence(report: Trouble) -> tuple[bool, float]:
     """Return the sort key for reports about the same kind of trouble and component. The last in order is kept."""
-    # A service's request counters need to be readable by only one collector, so a report that this trouble is over
-    # wins. Any other trouble lasts while any collector has it, so a report that it is not over wins.
+    # True sorts after False, so the first value says which report wins. Among equals, the later ``since`` wins.
     if report.kind is TroubleKind.COUNTERS_UNREADABLE:
+        # It is enough that one collector can read a service's request counters, so "over" wins.
         return report.is_over, report.since
+    # Any other trouble lasts while any collector has it, so "not over" wins.
     return not report.is_over, report.since

@@ -48,9 +48,9 @@ class AlertStatus:
     service: ServiceName = WHOLE_INCIDENT
     phase: Phase = "firing"
     outage: tuple[int, int] = (0, 0)
-    """Tells the service's outages within one incident apart. When it changes, a new outage has begun.
+    """Identifies one of the service's outages within the incident. When it changes, a new outage has begun.
 
-    The two numbers say how often the incident was reopened, and how often the service has failed in it before.
+    The first number is how often the incident was reopened, and the second how often the service failed in it before.
     """
     pages: int = 0
     """How often it has called for a page."""
@@ -59,7 +59,10 @@ class AlertStatus:
     reason: str = ""
     """The reason for its latest page or change."""
     paged_for: int | None = None
-    """The number of the failure that has called for the latest page, so that each calls only once. None before any."""
+    """The failure that called for the latest page: ``FIRST_FAILURE`` or a return's number. None before the first page.
+
+    It keeps the same failure from calling for its page twice.
+    """
     returns: int = 0
     """The number of returns so far."""
     changed_at: Timestamp = NEVER
@@ -69,7 +72,7 @@ class AlertStatus:
     muted_by: tuple[str, ...] = ()
     """The ids of the silences, windows and other incidents that hold back its messages."""
     unmuted_at: Timestamp | None = None
-    """When its mutes ended. It stays muted until a later probe has failed."""
+    """When its mutes ended. ``muted_by`` stays set until a later probe fails, as the service may have recovered."""
     restored_at: Timestamp | None = None
     """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
@@ -91,8 +94,9 @@ class AlertStatus:
         return self.phase == "firing" and not self.muted_by
 
     def with_page(self, reason: str, at: float, failure: int | None = None) -> Self:
-        """Return it calling for another page: for this ``failure``, or else for the one that it last paged for.
+        """Return a copy that calls for one more page.
 
+        ``failure`` is the number of the failure that pages. It defaults to the one that paged last, or else the first.
         The acknowledgement ends, because it covered only what was known at the time.
         """
         if failure is None:
@@ -108,7 +112,7 @@ class AlertStatus:
         )
 
     def with_change(self, reason: str) -> Self:
-        """Return it calling for an update."""
+        """Return a copy that calls for an update."""
         return replace(self, changes=self.changes + 1, reason=reason)
 
 

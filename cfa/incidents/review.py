@@ -51,7 +51,8 @@ class Review:
         """Return the alert with its mutes and its count of pages brought up to date."""
         # An ended alert is reviewed only at the moment at which it ends. Its mutes at that moment decide who is told of
         # the end, so they must not change afterwards.
-        if alert.phase == "ended" and alert.changed_at != self.at:
+        has_ended_earlier = alert.phase == "ended" and alert.changed_at != self.at
+        if has_ended_earlier:
             return alert
         try:
             alert = self._apply_mutes(alert, part)
@@ -75,19 +76,22 @@ class Review:
     # --- Pages ---
 
     def _apply_paging_rules(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        # A cause is a needed service whose page explains this failure. If the alert still fails well after a cause has
+        # recovered, ``follow_causes`` drops that cause and counts a new page.
         if alert.causes:
             alert = self.needs.follow_causes(self.incident, alert, part, self.at)
         alert = self._confirm_restore(alert)
 
         failure = self._failure_to_page_for(part)
         if failure is not None and failure != alert.paged_for:
+            # The page waits a moment if database tables that the service needs are about to page for the same outage.
             if self.needs.awaits_cause(self.incident, alert, part, self.at):
                 return alert
             reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
             alert = alert.with_page(reason, self.at, failure)
 
-        # A cause is a needed service that has already paged, so that delivery can send an update in place of this
-        # alert's page. Causes are added only until the page is counted, because a page cannot be taken back.
+        # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment
+        # of the page, and while a return has yet to page. Any later is too late, because a page cannot be taken back.
         pages_now = alert.has_paged and alert.changed_at == self.at
         has_returned_without_page = alert.returns > 0 and not alert.has_paged
         if pages_now or has_returned_without_page:
@@ -96,7 +100,7 @@ class Review:
 
     def _failure_to_page_for(self, part: AffectedService | None) -> int | None:
         """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""
-        if self.incident.paged_at is None:
+        if self.incident.paged_at is None:  # the detector has not asked for any page
             return None
         # ``was_due`` is false until the service has been down for its own ``page_after``.
         if part and not part.was_due:
@@ -104,7 +108,8 @@ class Review:
         returns = self.incident.returns_of(part)
         if returns is None:
             return FIRST_FAILURE
-        # A return pages only once it has lasted. ``lasting`` is the number of the latest such return, or 0.
+        # A return pages only if the service stays down. ``lasting`` is the number of the latest return in which it
+        # did, or 0 if there is none.
         return returns.lasting or None
 
     def _confirm_restore(self, alert: AlertStatus) -> AlertStatus:
@@ -115,7 +120,8 @@ class Review:
         """
         if alert.restored_at is None:
             return alert
-        if not self.evidence.is_failing(self.incident, alert.service, alert.restored_at):
+        has_failed_since_restore = self.evidence.is_failing(self.incident, alert.service, alert.restored_at)
+        if not has_failed_since_restore:
             return alert
         alert = replace(alert, restored_at=None)
         if alert.is_acknowledged and self.incident.severity == "page":
@@ -136,6 +142,7 @@ class Review:
         """Return the silences and windows that cover an alert, and the other incidents that explain it."""
         incident = self.incident
         mutes = active_mutes(self.mutes, self.at)
+        # ``expand_scope`` adds the enclosing scopes, so that a mute for a zone also covers a router in that zone.
         if part:
             return ids_covering_part(mutes, part, incident.severity, self.evidence.expand_scope)
         ids = ids_covering(mutes, incident.scope, incident.severity, incident.operations, self.evidence.expand_scope)
@@ -151,7 +158,7 @@ class Review:
         service = self.incident.service_of(alert)
         windows = []
         for mute in active_mutes(self.mutes, self.at):
-            region = self.evidence.expand_scope({}).get("region", "")
+            region = self.evidence.expand_scope({}).get("region", "")  # even the empty scope lies in the region
             windows += [(mute, needed) for needed in needs_under(mute, service, self.inventory, region)]
         return windows
 
@@ -159,8 +166,10 @@ class Review:
         """Return the ids of the needed services' windows whose maintenance explains the failure, or may yet do so."""
         ids = []
         for window, needed in self._windows_of_needed(alert):
+            # ``is_covered`` compares the time of this failure with the times at which the needed service failed.
             follower = self.needs.as_follower(self.incident, alert, part, self.at)
-            if follower.is_covered(window, self.needs.results_of(needed), self.at):
+            needed_results = self.needs.results_of(needed)
+            if follower.is_covered(window, needed_results, self.at):
                 ids.append(window.id)
         return ids
 
@@ -176,7 +185,7 @@ class Review:
         if reason != BROADER and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
             return replace(alert, unmuted_at=unmuted_at)
 
-        # A needed service's window is still active, but this failure has turned out to be the service's own.
+        # If a needed service's window muted the alert and is still active, the failure must be the service's own.
         if any(window.id in alert.muted_by for window, _ in self._windows_of_needed(alert)):
             reason = NOT_EXPLAINED
 

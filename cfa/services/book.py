@@ -29,7 +29,10 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 _NO_SHARES = IntervalShares()
 DOWN_SHARE = 0.5
-"""A needed service with fewer failures than this share excuses no downtime of others."""
+"""A service counts as down while at least this share of it fails.
+
+If db is under maintenance and shop needs db, shop's downtime is planned only while db is down in this sense.
+"""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -57,7 +60,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         return self.job_runs[job].between(start, end) if job in self.job_runs else None
 
     def with_outages(self, outages: Iterable[RecordedOutage]) -> "UptimeRecord":
-        """Return it with further outages. Those that it has already stay as they are."""
+        """Return a copy with these outages added. If an id is already on record, the recorded outage is kept."""
         added: dict[str, dict[str, RecordedOutage]] = {}
         for outage in outages:
             added.setdefault(outage.service, {})[outage.id] = outage
@@ -91,19 +94,20 @@ class UptimeBook:
             self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
         self._running = clip(record.watched.running, record.since, ceil(at))
         """The times at which the engine was running."""
-        # An upgrade stops the old engine in the middle of an interval. All results of that interval are from before the
-        # stop, so they say nothing about its remaining minutes.
+        # The record may have begun at an upgrade, which stopped the old engine in the middle of an interval. After a
+        # stop at 10:02, the counts for 10:00 to 10:05 say nothing about the remaining three minutes.
         upgraded_at = record.watched.estimated_until
-        remaining_minutes = (upgraded_at, interval_of(upgraded_at) + INTERVAL_SECONDS)
+        interval_end = interval_of(upgraded_at) + INTERVAL_SECONDS
+        remaining_minutes = (upgraded_at, interval_end)
         self._never_estimated = union([*self._running, remaining_minutes])
         """The times for which the ledger's counts of checks are not used."""
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
         watched = {self.inventory.renames.name(name) for name in self.record.watched.services}
-        with_checks = {
-            name for name in {*self.inventory.services, *self.shares.services, *watched} if self._has_checks(name)
-        }
+        all_names = {*self.inventory.services, *self.shares.services, *watched}
+        with_checks = {name for name in all_names if self._has_checks(name)}
+        # The ledger keeps a service's counts by source: checks, probes of DynamoDB tables, or request counters.
         counted = {name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources}
         return sorted(with_checks | counted)
 
@@ -127,7 +131,7 @@ class UptimeBook:
     # --- One service's timeline ---
 
     def timeline(self, service: str) -> Timeline:
-        """Return a service's timeline. Its checks count where it had any, and else its best request counters."""
+        """Return a service's timeline. It is measured by its checks while it had any, and else by request counters."""
         names = self.inventory.renames.all_names(service)
         recorded = self._recorded_time(names)
         shares = self._shares_of(service, recorded)
@@ -146,7 +150,7 @@ class UptimeBook:
         counter_sources = [source for source in sources if source not in (CHECKS, TABLE_PROBES)]
         if counter_sources and not self._has_checks(service):
             counts = sources[min(counter_sources)]  # the sources are numbered from the best to the worst
-            left_out = recorded  # the service may have had checks earlier
+            left_out = recorded  # if the service had checks earlier, their record is used for those times
             is_estimate = False
         elif CHECKS in sources:
             counts = sources[CHECKS]
@@ -168,7 +172,9 @@ class UptimeBook:
         for work in self.planned:
             for name in names:
                 if name in work.needs:
-                    down = self.down_spans(work.needs[name], work.start, work.end)
+                    needed_services = work.needs[name]
+                    down = self.down_spans(needed_services, work.start, work.end)
+                    # An empty scope covers every failure of the service.
                     planned += [PlannedWork(start, end, scope={}) for start, end in down]
         return planned
 
@@ -188,7 +194,7 @@ class UptimeBook:
         ``counted`` is the whole interval, with the share of its probes that failed. For example, its counts amount to
         90 s of downtime, recorded outages explain 30 s, and the engine was off for 120 s. The result is then 60 / 120.
         """
-        explained = []
+        explained = []  # the seconds of downtime that each recorded stretch has within the interval
         for outage in self._outages(service):
             if outage.started_at >= counted.end:
                 continue
@@ -196,9 +202,11 @@ class UptimeBook:
                 if stretch.start <= counted.end and counted.start < stretch.end:
                     overlap_seconds = min(counted.end, stretch.end) - max(counted.start, stretch.start)
                     explained.append(overlap_seconds * stretch.share)
-        unexplained_seconds = counted.seconds - sum(explained)
-        unrecorded_seconds = length(subtract([(counted.start, min(counted.end, self.at))], self._never_estimated))
-        # Counts may differ from a recorded outage by a probe at each end. That is no further downtime.
+        counted_downtime_seconds = counted.seconds
+        unexplained_seconds = counted_downtime_seconds - sum(explained)
+        interval_so_far = (counted.start, min(counted.end, self.at))
+        unrecorded_seconds = length(subtract([interval_so_far], self._never_estimated))
+        # Counts may differ from a recorded stretch by one probe at each of its two ends. That is no further downtime.
         tolerance_seconds = 2 * probe_seconds * len(explained)
         if not unrecorded_seconds or unexplained_seconds <= tolerance_seconds:
             return 0.0

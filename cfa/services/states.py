@@ -56,12 +56,14 @@ class ServiceStates:
     ) -> None:
         self._at = at
         self._config = evaluator.config
+        # ``counts.shown`` holds a service's probes if it has any, and else its requests.
         self._has_counts: list[bool] = counts.shown[LONGEST].any(axis=1).tolist()
         self.jobs = {catalogue.numbers[name]: job.status(at) for name, job in evaluator.jobs.jobs.items()}
 
-        do_canaries_report = at - (evaluator.canary_at or NEVER) <= BLIND_SECONDS
-        counted_at = evaluator.counters.counter_set.at if evaluator.counters else None
-        do_counters_report = at - (counted_at or NEVER) <= WINDOW_SECONDS[SHORTEST]
+        canaries_reported_at = evaluator.canary_at or NEVER
+        do_canaries_report = at - canaries_reported_at <= BLIND_SECONDS
+        counters_reported_at = evaluator.counters.counter_set.at if evaluator.counters else None
+        do_counters_report = at - (counters_reported_at or NEVER) <= WINDOW_SECONDS[SHORTEST]
         recent_counts = _recent_counts(
             evaluator,
             catalogue,
@@ -71,27 +73,29 @@ class ServiceStates:
             do_counters_report=do_counters_report,
         )
         recent_requests = counts.requests[SHORTEST].tolist()
-        windows = _Windows(evaluator, catalogue, at)
+        maintenance_windows = _Windows(evaluator, catalogue, at)
 
         self.facts: list[ServiceFacts] = []
         for name, number in catalogue.numbers.items():
             settings = self._config.inventory.services.get(name)
-            has_checks = number in catalogue.checked or bool(settings and settings.checks)
+            has_check_results = number in catalogue.checked
+            has_checks = has_check_results or bool(settings and settings.checks)
             own_incidents = incidents.get(number, [])
             own_open = open_incidents(name, own_incidents, evaluator.jobs.jobs) if own_incidents else []
             requests = recent_requests[number]
-            is_counted = do_counters_report and any(requests)
+            has_recent_requests = do_counters_report and any(requests)
+            is_only_a_job = settings is not None and not settings.is_measured
             self.facts.append(
                 ServiceFacts(
                     incidents=own_incidents,
                     open_incidents=own_open,
-                    maintenance=windows.of(name, own_open),
-                    is_removed=_has_left(name, self._config) and not is_counted,
-                    only_job=None if settings is None or settings.is_measured else self.jobs.get(number),
+                    maintenance=maintenance_windows.of(name, own_open),
+                    is_removed=_has_left(name, self._config) and not has_recent_requests,
+                    only_job=self.jobs.get(number) if is_only_a_job else None,
                     has_checks=has_checks,
                     checks=evaluator.checks.status(name, at) if has_checks else None,
                     do_canaries_report=do_canaries_report,
-                    do_all_requests_fail=is_counted and requests[BAD] > 0 and requests[GOOD] == 0,
+                    do_all_requests_fail=has_recent_requests and requests[BAD] > 0 and requests[GOOD] == 0,
                     counts=recent_counts[number],
                 )
             )
@@ -107,9 +111,9 @@ class ServiceStates:
             return False
         if self._has_counts[number]:
             return True
-        # A service without counts is unknown, and ``since`` is then the time of its last result.
-        since = measured_state(facts).since
-        return since is not None and self._at - since < WINDOW_SECONDS[LONGEST]
+        # The state of a service without counts is "unknown", and dates from its last result.
+        last_result_at = measured_state(facts).since
+        return last_result_at is not None and self._at - last_result_at < WINDOW_SECONDS[LONGEST]
 
     def recovered_at(self, number: int) -> float | None:
         """Return when a healthy service recovered, if its incident is being kept open in case it fails again."""
@@ -118,7 +122,7 @@ class ServiceStates:
         return recovered_in_open_incident_at(self.facts[number])
 
     def is_unprobed(self, number: int) -> bool:
-        """Return whether an incident of its checks keeps a service failing or degraded, though nobody probes it now."""
+        """Return whether a service is no longer probed, but an open incident keeps it failing or degraded."""
         facts = self.facts[number]
         if self.states[number].name not in ("degraded", "failing"):
             return False
@@ -133,6 +137,7 @@ def _is_about_checks(incident: Incident) -> bool:
 
 
 def _has_left(service: str, config: CfaConfig) -> bool:
+    """Return whether a service was removed from the configuration, and has not been added again."""
     return f"service={service}" in config.removed and service not in config.services
 
 
@@ -151,23 +156,28 @@ def _recent_counts(
     # The matrix has the time of the last probe of each cell: one endpoint and operation, probed from one zone.
     # ``owners`` holds each cell's service number, and each service gets the latest time among its cells.
     cells, owners = keys_and_values(catalogue.of_cell)
-    np.fmax.at(last_probe_at, owners, np.array(evaluator.statistics.matrix.last_at, float)[cells])
+    last_probe_by_cell = np.array(evaluator.statistics.matrix.last_at, float)[cells]
+    np.fmax.at(last_probe_at, owners, last_probe_by_cell)
 
     # A result is stale once two further probes are overdue. Each service takes its counts from the shortest window that
     # is at least that long. ``config.services`` holds the seconds between probes.
     intervals = np.array([evaluator.config.services.get(name, DEFAULT_CADENCE_SECONDS) for name in catalogue.numbers])
     stale_after = BLIND_SECONDS + 2 * intervals
-    window = np.searchsorted(WINDOW_SECONDS[:LONGEST], stale_after)
-    in_window = counts.shown[window, np.arange(size)]
+    window_by_service = np.searchsorted(WINDOW_SECONDS[:LONGEST], stale_after)  # LONGEST if no other is long enough
+    in_window = counts.shown[window_by_service, np.arange(size)]  # indexed by [service, GOOD or BAD]
 
     is_probed_now = (at - last_probe_at <= stale_after) & do_canaries_report
+    # A service that has probes is judged by them, and any other by its request counters.
     is_reported_now = np.where(counts.is_probed, is_probed_now, do_counters_report)
     are_current = is_reported_now & in_window.any(axis=1)
 
     # The shortest window spans five minutes, so an old success in it would hide an outage for that long. If there were
-    # probes in the last RECENT_SECONDS, they decide instead. ``newaxis`` presents them as a single window.
-    (in_last_seconds,) = probe_counts(evaluator.statistics.windows.counts_over(RECENT_SECONDS)[np.newaxis], catalogue)
-    has_success = np.where(in_last_seconds.any(axis=1), in_last_seconds[:, GOOD], in_window[:, GOOD]) > 0
+    # probes in the last RECENT_SECONDS, they decide instead.
+    latest_sums = evaluator.statistics.windows.counts_over(RECENT_SECONDS)
+    # ``probe_counts`` adds up each service's probes for several windows. ``newaxis`` gives it just this one.
+    (in_last_seconds,) = probe_counts(latest_sums[np.newaxis], catalogue)
+    was_just_probed = in_last_seconds.any(axis=1)
+    has_success = np.where(was_just_probed, in_last_seconds[:, GOOD], in_window[:, GOOD]) > 0
 
     last_probe_or_none = [None if isnan(each) else each for each in last_probe_at.tolist()]
     return list(map(RecentCounts, are_current.tolist(), has_success.tolist(), last_probe_or_none))
@@ -187,9 +197,10 @@ class _Windows:
     def _services_under(self, window: Mute, catalogue: ServiceCatalogue) -> set[str]:
         named = set()
         for pattern in patterns_in("service", window.scope["service"]):
-            named.update([pattern] if pattern in catalogue.numbers else fnmatch.filter(catalogue.numbers, pattern))
-        # "store" is the name under which database tables without a service are listed. It is no real service, so a
-        # pattern such as "*" must not match it.
+            is_exact_name = pattern in catalogue.numbers
+            named.update([pattern] if is_exact_name else fnmatch.filter(catalogue.numbers, pattern))
+        # ``catalogue.store`` is the name under which database tables without a service are listed. It is no real
+        # service, so a pattern such as "*" must not match it.
         named.discard(catalogue.store)
         return {name for name in named if window.covers({"region": self._config.region, "service": name})}
 
@@ -209,4 +220,5 @@ class _Windows:
         alerts = [alert for incident in failing for alert in incident.alerts if incident.service_of(alert) == service]
         if not any(window.id in alert.muted_by for alert in alerts):
             return False
-        return bool(needs_under(window, service, self._config.inventory, self._config.region))
+        needed_under_maintenance = needs_under(window, service, self._config.inventory, self._config.region)
+        return bool(needed_under_maintenance)

@@ -75,20 +75,23 @@ class AppriseDestination:
         names = [plugin.name for plugin in plugins]
         # For each receiver, the entries (notifications with their text) that it still needs, by notification key. After
         # a partial delivery, a notification's ``only`` names the receivers that it has not reached.
-        owed = [
-            {each.notification.key: each for each in entries if is_owed(name, each.notification.only, names)}
+        owed_by_receiver = [
+            {entry.notification.key: entry for entry in entries if is_owed(name, entry.notification.only, names)}
             for name in names
         ]
-        results = await asyncio.gather(*map(self._send_to, plugins, owed))
+        results = await asyncio.gather(*map(self._send_to, plugins, owed_by_receiver))
+        # The receivers are numbered from 1, for error messages such as "receiver 2 of 3".
         failures = {number: failure for number, failure in enumerate(results, 1) if failure}
         if not failures:
             return
-        # ``_send_to`` has removed the delivered entries from ``owed``, so whatever remains must be retried.
+        # ``_send_to`` has removed the delivered entries from ``owed_by_receiver``, so whatever remains must be retried.
         receivers_left = {
-            notification.key: tuple(name for name, keys in zip(names, owed, strict=True) if notification.key in keys)
+            notification.key: tuple(
+                name for name, owed in zip(names, owed_by_receiver, strict=True) if notification.key in owed
+            )
             for notification in notifications
         }
-        raise combined(failures, receivers_left, len(names))
+        raise combined(failures, receivers_left, count=len(names))  # one DeliveryFailed for all receivers
 
     async def _send_to(self, plugin: Plugin, owed: dict[str, Entry]) -> DeliveryFailed | None:
         """Send one receiver its notifications, remove from ``owed`` those that it accepts, and return any failure."""
@@ -100,11 +103,13 @@ class AppriseDestination:
             if clock() < paused_until:
                 return DeliveryFailed(refusal, wait_seconds=paused_until - clock())
         has_page = any(entry.notification.notify == "trigger" for entry in owed.values())
-        queue = (plugin.name, has_page)
+        pacing_key = (plugin.name, has_page)
         try:
-            for step in await _in_thread(partial(plugin.steps, list(owed.values()))):
-                turn = max(clock(), self._next_turns.get(queue, 0.0))
-                self._next_turns[queue] = turn + plugin.interval_seconds
+            # A step is one request to the service. ``completes`` has the keys of the notifications that it finishes.
+            steps = await _in_thread(partial(plugin.steps, list(owed.values())))
+            for step in steps:
+                turn = max(clock(), self._next_turns.get(pacing_key, 0.0))
+                self._next_turns[pacing_key] = turn + plugin.interval_seconds
                 await asyncio.sleep(turn - clock())
                 await _in_thread(step.run)
                 for key in step.completes:
@@ -122,7 +127,7 @@ async def _in_thread(call: Callable[[], T]) -> T:
     """Make a blocking call in a new thread. A shared pool is avoided, because stuck receivers could fill it."""
     thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
     result = asyncio.get_running_loop().run_in_executor(thread, call)
-    thread.shutdown(wait=False)
+    thread.shutdown(wait=False)  # the call goes on, and the thread ends with it
     return await result
 
 
@@ -136,7 +141,7 @@ def build(name: str, settings: Destination, config: CfaConfig, context: MessageC
 def url_problem(settings: Destination) -> str | None:
     """Return the reason why Apprise cannot use a destination's URLs, if there is one. Nothing is sent."""
     try:
-        read_receivers(import_apprise(), settings.url_file or SecretText(settings.url), "")
+        read_receivers(import_apprise(), settings.url_file or SecretText(settings.url), dedup_prefix="")
     except (MissingPackage, DeliveryFailed) as error:
         return str(error)
     return None

@@ -69,19 +69,21 @@ class CheckDetector:
         self._inventory = inventory
         self._placement = Placement(inventory)
         self._objective = Objective(config.objectives.default, config.objectives.tables)
-        owners = {check: name for name, service in inventory.services.items() for check in service.checks}
+        service_by_check = {check: name for name, service in inventory.services.items() for check in service.checks}
+        # The services share this detector's yearly allowance of false pages equally.
+        false_pages_per_service = config.false_pages_each / max(1, len(inventory.services))
         self._environment = Environment(
-            false_pages_per_year=config.false_pages_each / max(1, len(inventory.services)),
+            false_pages_per_year=false_pages_per_service,
             removed=config.removed,
             burn_severity=burn_severity,
-            owners=owners,
+            owners=service_by_check,
             locations=frozenset(inventory.locations),
         )
         writer = IncidentWriter(config.region, inventory, self._objective, self._still_healthy, self._now)
         self.groups = IncidentGroups(inventory, triage, writer, self._healthy_at)
         self.faults = triage.faults
         self.recorder = UptimeRecorder(inventory)
-        self.journey_runs = JourneyRuns(owners)
+        self.journey_runs = JourneyRuns(service_by_check)
         self._monitors: dict[str, ServiceMonitor] = {}
         self._active: dict[str, ServiceMonitor] = {}
         """The monitors with a recent failure or an open alert. The others are *quiet*, and need no evaluation."""
@@ -97,7 +99,8 @@ class CheckDetector:
     def _add_monitor(self, name: str, state: MonitorState) -> ServiceMonitor:
         service = self._inventory.services.get(name)
         if service is None:  # a canary may run checks that the engine's configuration does not list
-            service = MonitoredService(name=name, objective=1.0 - self._objective.allowed(name))
+            allowed_failure_share = self._objective.allowed(name)
+            service = MonitoredService(name=name, objective=1.0 - allowed_failure_share)
         monitor = ServiceMonitor(service, self._environment, state)
         self._monitors[name] = monitor
         if not monitor.is_quiet:
@@ -129,7 +132,7 @@ class CheckDetector:
     def _ingest_entry(self, entry: FeedEntry, at: float) -> bool:
         """Pass each reading to its service's monitor, and return whether an alert has fired or ended."""
         readings: Sequence[Reading] = entry.readings
-        # The order matters only between failures and successes, so the usual entry is spared the sorting.
+        # Failures and successes must be applied in order of time. An entry without failures needs no sorting.
         if any(reading.failures for reading in readings):
             readings = sorted(readings, key=lambda reading: reading.at)
         has_news = False
@@ -152,7 +155,8 @@ class CheckDetector:
         # A journey is a check with several steps. Its step times arrive in reading.failures, even for a success.
         if reading.failures:
             self.journey_runs.record(subject.check, subject.location, reading.failures, at)
-        second = float(min(reading.at, int(at)))  # the canary's clock may be ahead
+        # The canary's clock may be ahead, so a reading from the future counts for the current second.
+        second = float(min(reading.at, int(at)))
         if successes := reading.counts.get(Outcome.SUCCESS):
             self.recorder.record_result(subject.service, subject.check, second, at)
             # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure.
@@ -168,7 +172,7 @@ class CheckDetector:
 
     def _group(self, at: float) -> list[IncidentEvent]:
         """Turn the monitors' alerts into incident events, and record the downtime of those that have ended."""
-        late = []
+        late = []  # alerts of known outages, for which delayed results have shown more downtime
         for name in sorted(self._active):
             monitor = self._active[name]
             self._ended += monitor.take_ended()
@@ -179,7 +183,7 @@ class CheckDetector:
         for outage in self._outages(self._ended):
             self.recorder.record_outage(outage)
         self._ended = []
-        # Results that arrived late may show that a known outage had more downtime than is on record.
+        # The recorder adds only the late downtime that it lacks, and that no open outage covers either.
         for outage in self._outages(late):
             still_open = self._outages(self.monitor(outage.service).alerts)
             self.recorder.record_late(outage, still_open)
@@ -222,10 +226,14 @@ class CheckDetector:
         return monitor.results.still_healthy(alert.targets, alert.started_at, self._now())
 
     def _healthy_at(self, alert: Alert) -> float:
-        """Return when an alert's failing checks last succeeded at their failing addresses, at the latest its start."""
+        """Return the time of the last success at an alert's failing targets, or the alert's start if that is earlier.
+
+        A *target* is one check at one address. It has a *vote* for each location, with that location's latest results.
+        """
         targets = self.monitor(alert.service).votes.targets(alert.targets).values()
-        good_at = max((vote.good_at for target in targets for vote in target.votes.values()), default=NEVER)
-        return min(alert.started_at, good_at)
+        votes = [vote for target in targets for vote in target.votes.values()]
+        last_success_at = max((vote.good_at for vote in votes), default=NEVER)
+        return min(alert.started_at, last_success_at)
 
     def _alerts(self) -> list[Alert]:
         return [alert for name in sorted(self._active) for alert in self._active[name].alerts]
@@ -243,7 +251,8 @@ class CheckDetector:
         false_alerts = []
         for monitor in self._monitors.values():
             false_alerts += monitor.retract(cut_off)
-        events += self.groups.retract_open(cut_off, false_alerts, self._alerts(), at)
+        real_alerts = self._alerts()
+        events += self.groups.retract_open(cut_off, false_alerts, real_alerts, at)
         for monitor in self._active.values():
             monitor.evaluate(at)
         return events + self._group(at)
@@ -256,7 +265,7 @@ class CheckDetector:
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
         """Close an incident for an operator. There are no events if it is not one of this detector's."""
         alerts = [alert for alert in self._alerts() if alert.incident_id == incident_id]
-        if not alerts:
+        if not alerts:  # no monitor has an alert to close, so only grouping can still hold the incident
             return self.groups.resolve(incident_id, reason, at)
         for alert in alerts:
             self._monitors[alert.service].close(alert, reason, at)
@@ -293,7 +302,8 @@ class CheckDetector:
         If its locations have stopped reporting, the outage may be over, and must not explain another service's failure.
         """
         monitor = self.monitor(service)
-        checks = [key.check for alert in monitor.alerts for key in alert.targets]
+        checks = [target.check for alert in monitor.alerts for target in alert.targets]
+        # ``unknown_seconds`` is the age at which a check's result says nothing about the present.
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
         return self.is_failing(incident, service, since=at - max_age)
 
@@ -327,4 +337,5 @@ class CheckDetector:
         self._active = {}
         for name, monitor_state in stored.monitors.items():
             monitor = self._add_monitor(name, monitor_state)
+            # Note the checks whose configured addresses have changed since the snapshot.
             monitor.results.record_moves(stored.attendance.reported_at)

@@ -43,6 +43,7 @@ class Timing:
     @property
     def unknown_seconds(self) -> float:
         """The age at which a result says nothing about the present."""
+        # This is ``overdue_seconds`` plus two more intervals, so three results in a row are missing.
         return 3 * self.interval_seconds + self.timeout_seconds + GRACE_SECONDS
 
 
@@ -78,6 +79,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     @property
     def is_down(self) -> bool:
         """True if the latest result is a failure."""
+        # ``good_at`` is a whole second. A failure at 10.7 is not known to be later than a success in second 10.
         return self.good_at < floor(self.failed_at)
 
     @property
@@ -94,8 +96,8 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     def is_confirmed_up(self, timing: Timing, at: float, location: str, attendance: Attendance) -> bool:
         """Return whether the location has succeeded for ``RECOVERY_SECONDS`` since its last failure, or never failed.
 
-        That takes two good results, from probes that started at least so far apart. The canary reports the second only
-        after the probes between the two have ended, so no failure between them can still arrive.
+        That takes two good results, from probes that started at least ``RECOVERY_SECONDS`` apart. The canary reports
+        the later one only after the probes between the two have ended, so no failure between them can still arrive.
         """
         if not self.is_up or not self.holds(timing, at):
             return False
@@ -128,8 +130,8 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         if not self.is_down or follows_gap:
             self.failing_since = at
         self.failed_at = at
-        # A probe that starts at second 0 and times out at 30 is reported after a success from second 10. The run of
-        # successes cannot have begun before this failure, so it starts again at the latest success.
+        # A failure interrupts a run of successes that began before it, even if it is reported late. For example, probes
+        # succeed at seconds 0 and 20, and then one from second 10 times out. The run now begins at 20, and not at 0.
         if at > self.up_since:
             self.up_since = self.good_at
 
@@ -141,7 +143,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         if self.failed_at < until:
             self.failed_at = NEVER
         self.failing_since = self.failed_at
-        self.resumed_at = max(self.resumed_at, until)
+        self.resumed_at = max(self.resumed_at, until)  # the time without a network counts as a gap in the results
 
     # --- Locations with several hosts ---
 
@@ -159,20 +161,22 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
 
         The votes of hosts without a recent result are dropped.
         """
-        # While the location had only one host, the vote itself was that host's.
+        # While the location had only one host, the vote itself was that host's. ``replace`` makes a copy of it.
         hosts = self.hosts or {self.host: msgspec.structs.replace(self)}
         own = hosts.setdefault(host, Vote(host))
         current = {
             name: vote for name, vote in hosts.items() if vote is own or at - vote.last_at <= timing.unknown_seconds
         }
-        self.hosts = current if len(current) > 1 else None
+        self.hosts = current if len(current) > 1 else None  # a single host needs no separate vote
         return own
 
     def outvotes(self, failing: "Vote", timing: Timing, is_living: Callable[[str], bool]) -> bool:
         """Return whether another host of this location has a recent success since the host ``failing`` began to fail.
 
-        ``failing`` is one of :attr:`host_votes`. ``is_living`` says whether a host still reports; no other host counts.
+        ``failing`` is one of :attr:`host_votes`. Only the hosts that still report count, as told by ``is_living``.
         """
-        since = max(failing.failing_since, failing.failed_at - timing.overdue_seconds)
+        # The success must be from after the failures began, and must not have been overdue at the latest failure.
+        overdue_before = failing.failed_at - timing.overdue_seconds
+        since = max(failing.failing_since, overdue_before)
         others = (other for other in self.host_votes if other is not failing and is_living(other.host))
         return any(other.is_up and other.good_at > since for other in others)
