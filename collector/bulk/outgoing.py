@@ -194,5 +194,5 @@ def _split_ranges(ranges: Iterable[Any], size: int) -> list[Range]:
     pieces = []
     for first, last in ranges:
         for begin in range(int(first), min(int(last), size - 1) + 1, MAX_NAMES):
-            pieces.append((begin, min(begin + MAX_NAMES - 1, int(last), size - 1)))  # noqa: PERF401 (a nested comprehension hides the bounds)
+            pieces.append((begin, min(begin + MAX_NAMES - 1, int(last), size - 1)))
     return pieces
