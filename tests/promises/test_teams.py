@@ -31,6 +31,7 @@ PAGED = {
     "wiki": set(),
 }
 """Who is paged for each open incident, before or after the upgrade. Slack is left out: it gets no incident's id."""
+HEALTHY = ("blog", "music", "forum")
 LATE_DESTINATION = "team-library-webhook"
 """Its page has waited so long that an incident about it may open before the next attempt succeeds."""
 EXCLUDED_SECONDS = 10
@@ -146,7 +147,7 @@ def assert_same_data(facts: dict[str, Any], before: dict[str, Any]) -> None:
     for fact in ("silences", "maintenance", "exclusions", "notices", "actions", "users"):
         assert only_recorded_fields(facts[fact], before[fact]) == before[fact], fact
     assert ledger_counts(facts["intervals"]) == ledger_counts(before["intervals"])
-    for name in ("blog", "music", "forum"):
+    for name in HEALTHY:
         for key in ("team", "state", "bad", "downtime_seconds", "uptime_estimated"):
             assert facts["services"][name][key] == before["services"][name][key], (name, key)
 
@@ -259,7 +260,8 @@ async def test_the_backup_restores_everything_but_sessions(release: str, tmp_pat
             return (await read_table(stack))["bad"] > before["table"]["bad"]
 
         await stack.wait_for("new bulk counters", has_counted_new_requests)
-        await stack.wait_for_probes("blog", at)
+        for name in HEALTHY:
+            await stack.wait_for_probes(name, at)
         await wait_for_receivers(stack, before, "trigger", ids["books"], {"library"})
         await wait_for_receivers(stack, before, "trigger", ids["shop"], PAGED["shop"])
         restored = await read_teams_facts(stack, before["counted_until"])

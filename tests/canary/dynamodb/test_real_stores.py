@@ -99,7 +99,7 @@ class Canary:
             Connection.POOLED,
             0,
             lambda host: requests.request(built.request, host, self.signer, time(), call_id="x"),
-            monotonic() + 5,
+            monotonic() + 60,  # moto runs in this process, and is slow on a busy machine
         )
         trace = await self.client.attempt(request)
         verdict = verdict_of(built, trace)

@@ -164,7 +164,7 @@ def test_a_latency_limit_becomes_a_separate_objective(text: str, limit_ms: float
         (of_metric(TIMES).replace("lte", "gte"), 15, "write op: lte and a value"),
         (of_metric(TIMES).replace("op: lte, ", ""), 15, "write op: lte and a value"),
         (of_metric("latency_p99_ms"), 15, "a limit for a statistic"),
-        (of_metric(f"histogram_quantile(0.95, {TIMES}_bucket)"), 15, "a limit for a statistic; count answers"),
+        (of_metric(f"histogram_quantile(0.95, {TIMES}_bucket)"), 15, "a limit for a statistic; count responses"),
         (of_metric(TIMES).replace("    fivenines/table: orders\n", "    team: shop\n"), 1, "each table has a limit of its own"),
         (of_bucket('answers_bucket{le="0.5"}'), 13, "0.5 has no unit"),
         (of_bucket(f'{TIMES}_bucket{{le=~"0.5|1"}}'), 13, "write one number"),

@@ -143,6 +143,6 @@ async def test_queries_fall_back_to_the_files_if_the_index_fails(
     reader = LedgerReader(world.config.data_dir, history)
     wanted = await world.reader.availability(DAY, DAY + 86400, where={"zone": "az1"})
     assert await reader.availability(DAY, DAY + 86400, where={"zone": "az1"}) == wanted
-    assert "given up" in caplog.text
+    assert "index is not used until the next start" in caplog.text
     assert not (tmp_path / FILE_NAME).exists()
     await asyncio.to_thread(reader.close)

@@ -139,11 +139,12 @@ def test_twenty_services_that_return_together_are_one_alert_in_a_pager_and_one_p
 
 
 def test_an_all_clear_leaves_out_a_service_that_is_down_in_another_incident():
-    story = Story({"blog": {}, "shop": {}, "wiki": {"page_after": "1s"}})
-    story.run(20, down("blog", "shop"))
-    story.run(30, down("shop"))
-    story.run(20, down("blog", "shop", "wiki"))
-    story.run(20, down("blog", "wiki"))
+    story = Story({"blog": EVERY_MINUTE, "shop": EVERY_MINUTE})
+    story.run(180, down("blog", "shop"), step=10)
+    story.run(2400, down("shop"), step=10)  # for so long that blog's next outage is no return
+    story.run(180, down("blog", "shop"), step=10)
+    story.run(180, down("blog"), step=10)
+    assert len({sent.incident.id for sent in story.sent}) == 2
     assert [sent.incident.services for sent in story.sent if sent.notify == "resolve"] == [("shop",)]
 
 
