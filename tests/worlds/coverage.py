@@ -9,7 +9,8 @@ from tests.worlds.record import Record
 RULES = (
     # Pages, and what follows them.
     *("paged", "paged_once_seen", "paged_after_silence", "paged_after_maintenance", "paged_after_restore"),
-    *("stays_down", "escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
+    *("paged_after_resolve", "stays_down"),
+    *("escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
     # Tickets.
     *("ticket", "learned_late", "monitoring_down", "needless_ticket", "ticket_out_of_hours"),
     # All-clears.

@@ -24,6 +24,7 @@ from tests.worlds.truth import (
 from tests.worlds.world import CLOCK_STEPS, RELOADS, Event, Service
 
 ALWAYS = [(0.0, inf)]
+MAX_VOUCHED_SECONDS = 300.0
 ROUNDING = Allowance.ROUNDING.seconds
 
 
@@ -80,8 +81,22 @@ def _watched_seconds(truth: Truth, service: Service) -> tuple[float, float]:
     end = _known_until(truth)
     gaps = _without([(0.0, truth.world.seconds)], _running(truth))
     least = end - SLACK - sum(until - since + _margin(service) + SLACK for since, until in gaps)
-    most = truth.world.seconds + SLACK - sum(max(0.0, until - since - LAPSE - SLACK) for since, until in gaps)
+    unwatched = [until - since - _vouched_seconds(truth, since, until) - LAPSE - SLACK for since, until in gaps]
+    most = truth.world.seconds + SLACK - sum(max(0.0, seconds) for seconds in unwatched)
     return least, most
+
+
+def _vouched_seconds(truth: Truth, since: float, until: float) -> float:
+    """Return how much of a time without a canary may count as watched, because a probe was under way in its pause.
+
+    fivenines cannot tell that from a canary that went on probing while it could not report.
+    """
+    if not truth.acts(("canary_pause",), since, until):
+        return 0.0
+    under_way = [hit for hit in truth.record.hits if hit.at <= since <= truth.ended_by(hit) + ROUNDING]
+    if not truth.allows(Allowance.PROBE_ACROSS_A_PAUSE, under_way):
+        return 0.0
+    return min(MAX_VOUCHED_SECONDS, max(truth.services[hit.service].every for hit in under_way))
 
 
 def _excluded(truth: Truth, service: Service) -> tuple[list[Span], list[Span]]:

@@ -14,8 +14,8 @@ from tests.worlds.truth import Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, Destination, World
 
 DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
-URGENT = re.compile(r"RESOLVED monitoring: back|TICKET (monitoring is down|.* (was|were) down for)")
-"""These stand in for pages, and so never wait: no outage can be seen or could be, or one was learned of late."""
+URGENT = re.compile(r"RESOLVED \w+: (back|closed by)|TICKET (monitoring is down|.* (was|were) down for)")
+"""These stand in for pages, and so never wait: no outage can be seen or could be, or one ended before its page."""
 
 
 def local_time(world: World, at: float) -> datetime:

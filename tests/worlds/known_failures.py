@@ -23,7 +23,8 @@ def alertmanager_misses_a_further_service(truth: Truth, violation: Violation) ->
     if violation.rule != "alertmanager_service":
         return False
     messages = [each for each in truth.messages[violation.destination] if each.at <= violation.at]
-    return any(each.kind == "page" and each.incident == messages[-1].incident for each in messages)
+    update = next(each for each in reversed(messages) if violation.service in each.failing)
+    return any(each.kind == "page" and each.incident == update.incident for each in messages)
 
 
 def a_pager_stays_quiet_after_a_mute(truth: Truth, violation: Violation) -> bool:

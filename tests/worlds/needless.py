@@ -6,7 +6,16 @@ from math import inf
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
-from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, RETURN, SLACK, STAYS_DOWN, Truth, Violation
+from tests.worlds.truth import (
+    CANARY_ABSENCES,
+    CANARY_PAUSES,
+    ENGINE_RESTARTS,
+    RETURN,
+    SLACK,
+    STAYS_DOWN,
+    Truth,
+    Violation,
+)
 from tests.worlds.world import ABSENCES, CLOCK_STEPS, FALLBACK_SECONDS, MUTES, RELOADS, Destination, Event, Service
 
 SAYS_WHY = re.compile(r"escalat|nobody (has )?ack|not acknowledged|unacknowledged", re.IGNORECASE)
@@ -217,9 +226,7 @@ class _Call:
         if pages and not any(event.kind in ABSENCES and event.at < page.at for event in truth.world.events):
             paged_from = min(map(truth.decided_from, pages))
         steps = [event.seconds for event in truth.world.happenings(("clock_ahead",), "") if event.at < page.at]
-        if truth.allows(
-            Allowance.TIMER_STARTS_AGAIN, steps and truth.acts(("kill", "restart", "reload"), until=page.at)
-        ):
+        if truth.allows(Allowance.TIMER_STARTS_AGAIN, steps and truth.acts(ENGINE_RESTARTS, until=page.at)):
             paged_from -= sum(steps)
         return page.at < paged_from + self.escalation_wait
 
@@ -266,8 +273,15 @@ class _Call:
             )
             and not truth.may_be_sent_again(each)
             and not truth.mutes(service, truth.decided_from(each), page.at)
+            and not self._was_taken_without_this_service(each)
             for each in self._earlier(service, self._outage.at)
         )
+
+    def _was_taken_without_this_service(self, earlier: Message) -> bool:
+        """Return whether an escalation was acknowledged only for another service, so that this one escalates by itself."""
+        acts = self.truth.acts(("acknowledge",), earlier.at, self.message.at)
+        taken = {name for act in acts for name in act.services | act.others}
+        return bool(self.escalation_wait and taken & earlier.failing) and self.service.name not in taken
 
     def _is_separate(self) -> bool | None:
         """One cause is one page: the destination has the page of a service that fails together with this one."""

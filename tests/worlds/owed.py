@@ -59,9 +59,11 @@ class _OwedMessages:
             due_at = min(due_at, seen_due_at)
             stays_down_at = truth.page_due(service, spell.since, STAYS_DOWN)
             yield from self._paged_after_mute(spell, due_at)
+            yield from self._paged_after_resolve(spell, due_at)
             yield from self._paged_after_restore(spell, due_at)
             yield from self._stays_down(spell, stays_down_at)
             yield from self._fallback(spell, due_at)
+            yield from self._fallback_after_recovery(spell, due_at)
             yield from self._escalation(spell, stays_down_at if self.is_return else due_at)
             yield from self._reminders(spell, due_at)
             yield from self._acknowledgement(spell)
@@ -190,6 +192,16 @@ class _OwedMessages:
         is_paged = any(each.kind == "page" or (is_first and self._wakes(each)) for each in later)
         return self._demand(is_paged, f"paged_after_{spell.follows}", by, f"page after the {spell.follows}")
 
+    def _paged_after_resolve(self, spell: Spell, due_at: float) -> list[Violation]:
+        """A service that is resolved by hand while it is down pages as a new outage, and not as a return."""
+        truth = self.truth
+        by = truth.delivered_by(self.destination, due_at)
+        if spell.follows != "resolve" or by >= spell.until or self.is_return:
+            return []
+        resolved = {act.incident for act in truth.acts(("resolve",), spell.since, spell.since)}
+        is_paged = any(each.kind == "page" or each.incident not in resolved for each in self._naming(spell.since, by))
+        return self._demand(is_paged, "paged_after_resolve", by, "page after it was resolved by hand")
+
     def _paged_after_restore(self, spell: Spell, due_at: float) -> list[Violation]:
         """An acknowledgement in a backup may be about another outage, so a restore pages again."""
         truth, service = self.truth, self.service
@@ -239,6 +251,21 @@ class _OwedMessages:
                 is_told = is_accepted or truth.naming(fallback, self.service, since, by)
                 yield from self._demand(is_told, "fallback", by, f"page in place of {destination.name}", fallback)
 
+    def _fallback_after_recovery(self, spell: Spell, due_at: float) -> Iterator[Violation]:
+        """A fallback also hears of an outage that is over before the page has waited for long enough."""
+        truth, destination, service = self.truth, self.destination, self.service
+        is_plain = len(truth.outages(service)) == 1 and not service.needs and not self._excuses()
+        if not (destination.fallback and is_plain) or due_at >= spell.until:
+            return
+        fallback = truth.destinations[destination.fallback]
+        for absence in truth.world.happenings(ABSENCES, destination.name):
+            by = truth.delivered_by(fallback, truth.after(due_at, FALLBACK_SECONDS + 2 * destination.group_seconds))
+            is_away = absence.at <= spell.since and by < absence.end
+            if is_away and spell.until <= by < truth.world.seconds and not self._is_acknowledged(self.began_at, by):
+                messages = [each for each in truth.messages[fallback.name] if spell.since <= each.at <= by]
+                is_told = any(service.name in each.text or each.is_vague for each in messages)
+                yield from self._demand(is_told, "fallback", by, f"word in place of {destination.name}", fallback)
+
     def _news_since(self, spell: Spell) -> float:
         """Return the time before which no message can stand for this spell's page."""
         is_own_mute = any(self.service.name in act.services for act in self.truth.acts(MUTES, spell.since, spell.since))
@@ -256,14 +283,23 @@ class _OwedMessages:
         latest_page_at = truth.delivered_by(self.destination, due_at)
         pages = [each for each in self._naming(spell.since, latest_page_at) if self._is_own_page(each)]
         paged_at = pages[0].at if pages else latest_page_at
+        answerable_from = self._answerable_from(latest_page_at)
         for name, wait in truth.world.escalations(self.service).items():
             target = truth.destinations[name]
             by = truth.delivered_by(target, truth.timer(paged_at, wait))
-            if by >= spell.until or self._is_acknowledged(self.began_at, by):
+            if by >= spell.until or self._is_acknowledged(answerable_from, by):
                 continue
             if not self._may_be_left_out(target, by):
                 is_told = truth.naming(target, self.service, self.began_at, by)
                 yield from self._demand(is_told, "escalation", by, "page, although nobody has acknowledged", target)
+
+    def _answerable_from(self, until: float) -> float:
+        """Return the time from which an acknowledgement counts. It does not cover a later page."""
+        if self.destination.is_pager:  # its "page" may be only the same alert, sent anew
+            return self.began_at
+        pages = [each for each in self._naming(self.outage.at, until) if self._is_own_page(each)]
+        is_new_page = len(pages) == 1 and self.service.needs
+        return self.truth.decided_from(pages[0]) if is_new_page else self.began_at
 
     def _is_own_page(self, message: Message) -> bool:
         """Return whether a message is surely this service's page, and not another's that names it early."""

@@ -18,6 +18,21 @@ FAULTS = {
         ">= settings.fallback_after_seconds",
         ">= 0",
     ),
+    "a_fallback_hears_of_an_outage_that_is_over": Fault(
+        "cfa.delivery.owed:_was_missed",
+        "not incident.is_retracted",
+        'incident.state == "open"',
+    ),
+    "an_acknowledged_follower_outlasts_its_cause": Fault(
+        "cfa.incidents.alert_status:AlertStatus.with_page",
+        "acknowledged_at=None,\n            acknowledged_by=None,",
+        "",
+    ),
+    "a_service_resolved_by_hand_pages_again": Fault(
+        "cfa.detectors.checks.groups:IncidentGroups._update_flapping_rule",
+        " and alert.end_reason == RECOVERED",
+        "",
+    ),
     "a_repeating_window_never_ends": Fault(
         "cfa.incidents.silence:Mute.is_active",
         "self.window(at).starts_at",

@@ -44,6 +44,7 @@ MAX_FOLLOWER_WAIT = 180.0
 
 Span = tuple[float, float]
 ENGINE_ABSENCES = ("kill", "restart", "restore", "pause")
+ENGINE_RESTARTS = ("kill", "restart", "reload")
 CANARY_STOPS = ("canary_kill", "canary_restart")
 CANARY_PAUSES = ("canary_pause", "canary_throttle")
 CANARY_ABSENCES = (*CANARY_STOPS, "canary_pause")
@@ -514,8 +515,12 @@ class Truth:
 
     def timer(self, at: float, seconds: float) -> float:
         """Return the time by which a wait has run out. It goes on through a restart, unless it ends in one."""
-        if self.allows(Allowance.TIMER_STARTS_AGAIN, self.acts(("restore", *CLOCK_STEPS), at - SLACK, at + seconds)):
-            return self.after(at, seconds)
+        is_interrupted = self.acts(("restore", *CLOCK_STEPS), at - SLACK, at + seconds)
+        # A process ignores a step of the clock, so the next one finds the start of the wait in the future.
+        restarts_after_step = self.acts(("clock",), until=at) and self.acts(ENGINE_RESTARTS, at, at + seconds + SLACK)
+        if self.allows(Allowance.TIMER_STARTS_AGAIN, is_interrupted or restarts_after_step):
+            restarted_at = max((act.end for act in self.acts(("reload",), at, at + seconds + SLACK)), default=at)
+            return self.after(restarted_at if restarts_after_step else at, seconds)
         return self._postponed(at + seconds, self._disturbances(None) + self._blind_spans())
 
     def _postponed(self, at: float, spans: list[Span]) -> float:
