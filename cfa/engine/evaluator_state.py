@@ -266,6 +266,7 @@ class EvaluatorState:
 
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""
+        # A job fails by its pings, so failed requests are never the same failure.
         if incident.source is Source.JOB:
             return []
         return [name for detector in self.counter_detectors for name in detector.explaining_ids(incident, at)]

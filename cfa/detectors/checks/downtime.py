@@ -101,11 +101,11 @@ class DowntimeMeter(msgspec.Struct):
         self.scope = {key: value for key, value in so_far.items() if value and of_target[key] == value}
 
     def follow(
-        self, check: str, targets: Mapping[str, Target], counted: Target, timing: Timing, min_seconds: float
+        self, check: str, targets: Mapping[str, Target], evaluated: Target, timing: Timing, min_seconds: float
     ) -> None:
         """Begin, prolong or end a check's stretch of downtime after one of its targets was evaluated.
 
-        ``targets`` are all of the check's targets by address, and ``counted`` is the target that may just have gone
+        ``targets`` are all of the check's targets by address, and ``evaluated`` is the one that may just have gone
         down or come up. A new stretch begins whenever the failing addresses change. An outage shorter than
         ``min_seconds`` is not added here, because :meth:`sample` counts its failures.
         """
@@ -114,11 +114,11 @@ class DowntimeMeter(msgspec.Struct):
         failures = (vote.failed_at for address in addresses for vote in targets[address].votes.values())
         failed_at = max(failures, default=NEVER)
         known_until = failed_at + timing.overdue_seconds
-        changed_at = whole_second(_changed_at(counted, timing))
+        changed_at = whole_second(_changed_at(evaluated, timing))
 
         previous = self.down.get(check)
         if previous is None:
-            if counted.adds_downtime:
+            if evaluated.adds_downtime:
                 self._begin(
                     check,
                     DownCheck(addresses=addresses, since=changed_at, began_at=changed_at, known_until=known_until),

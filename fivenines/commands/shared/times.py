@@ -95,10 +95,13 @@ def parse_duration_option(option: str, text: str, unit: str = "") -> float:
 def format_time_range(start: float, end: float, zone: tzinfo = UTC) -> str:
     """Format a range as ``from 2026-12-24 18:00:00 until 2026-12-24 20:00:00 UTC (local time: …)``.
 
-    The local time is this machine's, so that a person who meant that one sees the mistake.
+    This machine's local time is added if it differs, so that a person who meant that one sees the mistake.
     """
     first, last = (datetime.fromtimestamp(at, zone) for at in (start, end))
     is_local = all(at.astimezone().utcoffset() == at.utcoffset() for at in (first, last))
-    local = "the same" if is_local else " until ".join(f"{at.astimezone():%F %T %Z}" for at in (first, last))
     first_zone = "" if first.tzname() == last.tzname() else f" {first:%Z}"
-    return f"from {first:%F %T}{first_zone} until {last:%F %T %Z} (local time: {local})"
+    text = f"from {first:%F %T}{first_zone} until {last:%F %T %Z}"
+    if is_local:
+        return text
+    local = " until ".join(f"{at.astimezone():%F %T %Z}" for at in (first, last))
+    return f"{text} (local time: {local})"

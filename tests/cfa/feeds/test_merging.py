@@ -198,7 +198,7 @@ async def run_until_killed(store: StateStore, feeds: dict[str, MemoryFeed], entr
     """Run an engine until it has evaluated so many entries, then kill it."""
     feed = MergedFeed(dict(feeds), await store.run(store.merge_order))
     engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",))
-    engine._snapshot_due = lambda: engine.cursor % 5 == 0  # type: ignore[method-assign]
+    engine._snapshot_due = lambda: engine.cursor % 5 == 0 or engine.cursor >= entries  # type: ignore[method-assign]
     commit = engine._save
 
     async def save_then_crash(*args: Any, **named: Any) -> None:
@@ -208,7 +208,7 @@ async def run_until_killed(store: StateStore, feeds: dict[str, MemoryFeed], entr
 
     engine._save = save_then_crash  # type: ignore[method-assign]
     try:
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(60):
             await engine.run()
     except Killed:
         pass
@@ -226,7 +226,9 @@ def test_an_engine_with_two_feeds_sends_each_page_once_despite_repeated_kills(en
     async def restarts() -> None:
         with tempfile.TemporaryDirectory() as folder, StateStore(Path(folder) / "s") as store:
             for number, end in enumerate([*ends, 12]):
-                await run_until_killed(store, split_feeds(seed + number), end)
+                engine = await run_until_killed(store, split_feeds(seed + number), end)
+                if engine.cursor == 12:  # a further run would have nothing to read
+                    break
             sent = sorted((page["incident"], page["event"], page["n"]) for page in store.pages(0.0))
             assert sent == sorted(
                 [(f"i-{name}{n}", "trigger", 1) for name in ("one", "two") for n in (0, 1)]

@@ -94,7 +94,7 @@ def test_a_comment_keeps_pasted_text_and_cannot_control_the_terminal(config: Pat
     status, made = run(
         config, "silence", "add", "--scope", "zone=az4", "--anyway", "--for", "5 min", "--comment", comment
     )
-    assert (status, " UTC (local time: " in made) == (0, True)
+    assert (status, " UTC" in made) == (0, True)
     assert json.loads(run(config, "silence", "list", "--json")[1])[0]["comment"] == comment
     assert "error:\tno\u00a0route\n      \\x1b[2Jagain" in run(config, "silence", "list")[1]
     assert run(config, "silence", "expire", made.split(":")[0])[0] == 0
