@@ -6,7 +6,7 @@ import pytest
 
 from benchmarks.kill_run import killed
 
-pytestmark = [pytest.mark.proof(part="kills", ci=True), pytest.mark.end_to_end, pytest.mark.peer("nats-server")]
+pytestmark = [pytest.mark.proof(part="kills"), pytest.mark.end_to_end, pytest.mark.peer("nats-server")]
 
 
 @pytest.mark.parametrize("over", ["http", "jetstream"])

@@ -33,6 +33,21 @@ FAULTS = {
         " and alert.end_reason == RECOVERED",
         "",
     ),
+    "a_needed_service_restarts_twice_in_its_window": Fault(
+        "cfa.incidents.followers:Follower.is_covered",
+        "is_muted_already or ",
+        "",
+    ),
+    "a_muted_outage_makes_no_return": Fault(
+        "cfa.detectors.checks.groups:IncidentGroups._update_flapping_rule",
+        "status.returns > 0 and status.is_firing_unmuted",
+        'status.phase == "firing"',
+    ),
+    "a_stop_long_before_a_job_is_due_excuses_nothing": Fault(
+        "cfa.detectors.jobs.state:Job.record_downtime",
+        "end > opens_at and ",
+        "",
+    ),
     "a_repeating_window_never_ends": Fault(
         "cfa.incidents.silence:Mute.is_active",
         "self.window(at).starts_at",

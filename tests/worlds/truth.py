@@ -366,12 +366,21 @@ class Truth:
         return self.timer(recovered_at, hold) if hold else recovered_at
 
     def may_be_return(self, service: Service, outage: Event) -> bool:
-        """Return whether the flapping rule may apply to an outage. It does not after a single blip."""
+        """Return whether the flapping rule may apply to an outage. It does not after a blip, or a muted outage."""
         earlier = self.outages(service, outage.at)
         is_first_page = len(earlier) == 1 and earlier[0].seconds + self.lateness() < (service.page_after or 3)
         if is_first_page and not service.is_job and not self.world.happenings(("cut",), service.name):
             return False
+        if len(earlier) == 1 and self._was_muted_throughout(service, earlier[0], outage):
+            return False
         return any(outage.at < self.recovered_by(service, each, is_held=True) + RETURN for each in earlier)
+
+    def _was_muted_throughout(self, service: Service, first: Event, following: Event) -> bool:
+        """Return whether a service's first outage was muted until it was known to be over, before the next began."""
+        if service.is_job or self.world.happenings(("cut",), service.name):
+            return False
+        over_at = self.recovered_by(service, first, is_held=False)
+        return over_at < following.at and self.is_surely_muted(service, first.at, over_at)
 
     def began_at(self, service: Service, outage: Event, *, is_held: bool) -> float:
         """Return the start of the earliest outage that fivenines may take this one to continue."""
@@ -428,11 +437,20 @@ class Truth:
         if window.kind != "maintenance" or len(outages) != 1 or self.acts(CANARY_ABSENCES, until=until):
             return False
         return any(
-            window.at < cause.at <= outages[0].at and until < cause.end
+            window.at < cause.at <= outages[0].at < cause.end and until < self._explains_until(needed, cause, service)
             for needed in self.needed_by(service)
             if needed.name in window.services and not needed.is_job and needed.every <= 60
             for cause in self.outages(needed)
         )
+
+    def _explains_until(self, needed: Service, cause: Event, follower: Service) -> float:
+        """Return the end of an outage, or of the last that follows it before the follower's ``page_after`` is over."""
+        until = cause.end
+        for later in self.outages(needed):
+            seen_at = later.at + needed.every + needed.within + SLACK
+            if until <= later.at and seen_at < min(later.end, until + (follower.page_after or 3)):
+                until = later.end
+        return until
 
     def is_surely_acknowledged(self, service: Service, outage: Event, by: float) -> bool:
         """Return whether its own team acknowledged an outage by then, after all of its destinations were paged."""
