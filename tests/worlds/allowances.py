@@ -51,5 +51,5 @@ class Allowance(Enum):
         "Where probes were lost or outvoted, each end of an outage may be off by an interval and a timeout."
     )
     SAMPLED_FAILURES = "In a partial failure, a failed planned probe stands for its whole interval."
-    PROBE_ACROSS_A_PAUSE = "A result that arrives after a pause vouches for the time until its check's next probe."
+    PROBE_ACROSS_A_GAP = "A probe that is under way in a pause or a restore makes the time since its start watched."
     STEP_FORWARD = "A step forward looks like a time in which fivenines was off, until the next probe."

@@ -94,7 +94,7 @@ def _vouched_seconds(truth: Truth, since: float, until: float) -> float:
     if not truth.acts(("canary_pause",), since, until):
         return 0.0
     under_way = [hit for hit in truth.record.hits if hit.at <= since <= truth.ended_by(hit) + ROUNDING]
-    if not truth.allows(Allowance.PROBE_ACROSS_A_PAUSE, under_way):
+    if not truth.allows(Allowance.PROBE_ACROSS_A_GAP, under_way):
         return 0.0
     return min(MAX_VOUCHED_SECONDS, max(truth.services[hit.service].every for hit in under_way))
 
@@ -152,7 +152,20 @@ def _possible(truth: Truth, service: Service) -> list[Span]:
     for step in truth.world.happenings(("clock",), ""):
         moved = [(start, min(end, step.at)) for start, end in failing if start < step.at < truth.after(end, recovery)]
         spans += [(start - step.seconds, end - step.seconds) for start, end in _by_the_clock(truth, moved)]
+    spans += _by_the_clock(truth, list(_bridged_by_restore(truth, service)))
     return exact + [(start - _margin(service), end + _margin(service)) for start, end in spans]
+
+
+def _bridged_by_restore(truth: Truth, service: Service) -> Iterator[Span]:
+    """Yield the watched time just before each restore that has lost the recovery between two outages."""
+    for restore in truth.acts(("restore",)):
+        backup = truth.acts(("backup",), until=restore.at)[-1]
+        outages = truth.outages(service, restore.end + _margin(service))
+        is_in_backup = any(each.at < backup.at < truth.recovered_by(service, each, is_held=False) for each in outages)
+        fails_again = any(each.end > restore.at for each in outages)
+        starts = [hit.at for hit in truth.record.hits if hit.at <= restore.at <= truth.ended_by(hit) + ROUNDING]
+        if truth.allows(Allowance.PROBE_ACROSS_A_GAP, is_in_backup and fails_again and starts):
+            yield min(starts), restore.end
 
 
 def _certain(truth: Truth, service: Service) -> list[Span]:

@@ -596,8 +596,13 @@ class Truth:
 def _beliefs(destination: Destination, messages: list[Message]) -> list[Belief]:
     """Return a destination's beliefs. A chat ends one by naming the service, and a pager by closing the alert."""
     beliefs: list[Belief] = []
+    # The end of a ticket names its service too, but says nothing about that service's page.
+    tickets = {each.incident for each in messages if each.is_ticket}
+    tickets -= {each.incident for each in messages if each.failing and not each.is_ticket}
     for message in messages:
-        if message.is_ticket:
+        if message.is_ticket or (
+            message.kind == "resolved" and not destination.is_pager and message.incident in tickets
+        ):
             continue
         current = [each for each in beliefs if each.ending is None]
         for belief in current:
