@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from tests.worlds.all_clears import wrong_all_clears
 from tests.worlds.allowances import Allowance
+from tests.worlds.blips import missing_pages_for_blips
 from tests.worlds.downtime import wrong_downtime
 from tests.worlds.hours import ticket_out_of_hours
 from tests.worlds.known_failures import with_known_failure
@@ -53,6 +54,7 @@ def examine(record: Record) -> Verdict:
     truth = Truth(record)
     violations = [Violation(record.world.seconds, "no_exception", error) for error in record.errors[:1]]
     violations += missing_messages(truth)
+    violations += missing_pages_for_blips(truth)
     violations += missing_tickets(truth)
     violations += wrong_probes(truth)
     violations += wrong_downtime(truth)

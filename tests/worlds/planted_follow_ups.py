@@ -38,6 +38,16 @@ FAULTS = {
         "is_muted_already or ",
         "",
     ),
+    "later_maintenance_does_not_mute_a_page": Fault(
+        "cfa.incidents.followers:Follower.is_covered",
+        "min(self.failing_since + lag, window.starts_at)",
+        "max(self.failing_since + lag, window.starts_at)",
+    ),
+    "blips_add_up_to_a_page": Fault(
+        "cfa.detectors.checks.history:OutageHistory.add_outage",
+        "            self._stop_counting_spans_until(end)",
+        "        self._stop_counting_spans_until(end)",
+    ),
     "a_muted_outage_makes_no_return": Fault(
         "cfa.detectors.checks.groups:IncidentGroups._update_flapping_rule",
         "status.returns > 0 and status.is_firing_unmuted",

@@ -16,6 +16,7 @@ from tests.worlds.world import (
     JOB_GRACE_SECONDS,
     MUTES,
     OUTAGES,
+    RELOADS,
     RETRY_AFTER_SECONDS,
     STOPPED_SHARE,
     Destination,
@@ -416,10 +417,27 @@ class Truth:
             spans = [(each.at, self.after(each.at, service.every + wait)) for each in self.outages(service)]
             failures = (*self.outages(needed), *self.world.happenings(("cut",), needed.name))
             spans += [(each.at, self.after(each.end, self.seconds_to_recover(needed))) for each in failures]
-            for window, (start, end) in product(self.acts_on(needed, "maintenance"), spans):
+            windows = self.acts_on(needed, "maintenance")
+            windows = [window for window in windows if not self._has_paged_before(service, window)]
+            for window, (start, end) in product(windows, spans):
                 if self.allows(Allowance.FOLLOWER_IN_WINDOW, window.at < end and start < window.end):
                     parts.append(window._replace(at=max(start, window.at), end=min(end, window.end), services=NOBODY))
         return parts
+
+    def _has_paged_before(self, follower: Service, window: Act) -> bool:
+        """Return whether a follower's only outage paged before a window, and all that it needs worked until then."""
+        troubles = self.world.happenings((*OUTAGES, "stuck", "cut"), follower.name)
+        if len(troubles) != 1 or self.acts(("restore", "resolve", *RELOADS)):
+            return False
+        for needed in self.needed_by(follower):
+            failures = self.world.happenings((*OUTAGES, "stuck", "cut"), needed.name)
+            if any(failure.at < window.at + SLACK for failure in failures):
+                return False
+        return any(
+            message.kind == "page" and message.failing == {follower.name}
+            for destination in self.own_destinations(follower)
+            for message in self.naming(destination, follower, 0.0, window.at)
+        )
 
     def is_surely_muted(self, service: Service, since: float, until: float) -> bool:
         """Return whether one silence or window covers a service throughout. A restore or the clock may end it early."""
