@@ -41,7 +41,7 @@ test-stack: .venv/dev.ok
 wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed dependencies, and run its main commands
 	@.ci/wheel
 
-prove: .venv/dev.ok  ## all proofs, in about an hour; skips the parts that have passed on this source, and ends with a table
+prove: .venv/dev.ok  ## all proofs; skips the parts that have passed on this source, and ends with a table
 	@exec $(BIN)/python -m tests.prove
 
 prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments or stack

@@ -40,7 +40,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 20  # Debian 12 has 18, which is too old for the AWS SDK in the tests
-      - run: .ci/run  # ends with a table of its stages; `make prove` takes an hour, and is run before a release
+      - run: .ci/run  # ends with a table of its stages; `make prove` takes longer, and is run before a release
 
   image:
     runs-on: ubuntu-24.04

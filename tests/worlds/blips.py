@@ -1,10 +1,9 @@
 """The first promise for blips: their downtime adds up, and pages once ten minutes hold ``page_after`` of it."""
 
 from collections.abc import Iterator
-from itertools import groupby
 
 from tests.worlds.allowances import Allowance
-from tests.worlds.failures import WINDOW_SECONDS
+from tests.worlds.failures import WINDOW_SECONDS, runs_of_failures
 from tests.worlds.truth import SLACK, Truth, Violation
 from tests.worlds.world import ABSENCES, Service
 
@@ -12,7 +11,9 @@ from tests.worlds.world import ABSENCES, Service
 def missing_pages_for_blips(truth: Truth) -> Iterator[Violation]:
     """Yield a violation for each destination that has not heard of a service whose blips have added up."""
     for service in truth.world.services:
-        due_at = _added_up_at(truth, service) if _is_undisturbed(truth, service) else None
+        if not _is_undisturbed(truth, service):
+            continue
+        due_at = _added_up_at(truth, service)
         if due_at is None:
             continue
         for destination in truth.own_destinations(service):
@@ -38,13 +39,10 @@ def _is_undisturbed(truth: Truth, service: Service) -> bool:
 
 
 def _added_up_at(truth: Truth, service: Service) -> float | None:
-    """Return the time of the failed request with which several blips reach ``page_after``, if they fail on after it."""
-    runs = groupby(truth.hits(service), lambda hit: hit.answer == "ok")
+    """Return when several blips together reach ``page_after``, provided that the last goes on long enough to page."""
     earlier_seconds = 0.0
-    for is_good, hits in runs:
-        if is_good:
-            continue
-        times = [hit.at for hit in hits]
+    for run in runs_of_failures(truth.hits(service)):
+        times = [hit.at for hit in run]
         # A failure in the same second as a success counts as neither.
         counted_from = times[0] + Allowance.ROUNDING.seconds
         for at in times:

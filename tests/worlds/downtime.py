@@ -93,10 +93,15 @@ def _vouched_seconds(truth: Truth, since: float, until: float) -> float:
     """
     if not truth.acts(("canary_pause",), since, until):
         return 0.0
-    under_way = [hit for hit in truth.record.hits if hit.at <= since <= truth.ended_by(hit) + ROUNDING]
+    under_way = _probes_under_way(truth, since)
     if not truth.allows(Allowance.PROBE_ACROSS_A_GAP, under_way):
         return 0.0
     return min(MAX_VOUCHED_SECONDS, max(truth.services[hit.service].every for hit in under_way))
+
+
+def _probes_under_way(truth: Truth, at: float) -> list[Hit]:
+    """Return the requests that had been sent by this time, and whose results may not have been reported yet."""
+    return [hit for hit in truth.record.hits if hit.at <= at <= truth.ended_by(hit) + ROUNDING]
 
 
 def _excluded(truth: Truth, service: Service) -> tuple[list[Span], list[Span]]:
@@ -163,7 +168,7 @@ def _bridged_by_restore(truth: Truth, service: Service) -> Iterator[Span]:
         outages = truth.outages(service, restore.end + _margin(service))
         is_in_backup = any(each.at < backup.at < truth.recovered_by(service, each, is_held=False) for each in outages)
         fails_again = any(each.end > restore.at for each in outages)
-        starts = [hit.at for hit in truth.record.hits if hit.at <= restore.at <= truth.ended_by(hit) + ROUNDING]
+        starts = [hit.at for hit in _probes_under_way(truth, restore.at)]
         if truth.allows(Allowance.PROBE_ACROSS_A_GAP, is_in_backup and fails_again and starts):
             yield min(starts), restore.end
 

@@ -16,7 +16,7 @@ class Failures:
 
     def __init__(self, service: Service, hits: list[Hit], lateness: float) -> None:
         self._service, self._hits, self._lateness = service, hits, lateness
-        self._runs = sorted(_runs(hits))
+        self._runs = sorted(runs_of_failures(hits))
 
     def have_added_up(self, wait: float, since: float) -> bool:
         """Return whether the downtime of ten minutes may have reached ``wait``, at ``since`` or later."""
@@ -55,7 +55,7 @@ class Failures:
         return sum(len(run) == 1 or len(each) < locations for run, each in zip(self._runs, agreeing, strict=True)) > 1
 
 
-def _runs(hits: list[Hit]) -> Iterator[list[Hit]]:
+def runs_of_failures(hits: list[Hit]) -> Iterator[list[Hit]]:
     """Yield each series of failed requests of one check from one location."""
     for check in {(hit.location, hit.is_extra_check) for hit in hits}:
         own = (hit for hit in hits if (hit.location, hit.is_extra_check) == check)

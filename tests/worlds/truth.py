@@ -13,6 +13,7 @@ from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
     ABSENCES,
     CLOCK_STEPS,
+    CONDITIONS,
     JOB_GRACE_SECONDS,
     MUTES,
     OUTAGES,
@@ -426,11 +427,11 @@ class Truth:
 
     def _has_paged_before(self, follower: Service, window: Act) -> bool:
         """Return whether a follower's only outage paged before a window, and all that it needs worked until then."""
-        troubles = self.world.happenings((*OUTAGES, "stuck", "cut"), follower.name)
+        troubles = self.world.happenings(CONDITIONS, follower.name)
         if len(troubles) != 1 or self.acts(("restore", "resolve", *RELOADS)):
             return False
         for needed in self.needed_by(follower):
-            failures = self.world.happenings((*OUTAGES, "stuck", "cut"), needed.name)
+            failures = self.world.happenings(CONDITIONS, needed.name)
             if any(failure.at < window.at + SLACK for failure in failures):
                 return False
         return any(
@@ -618,9 +619,8 @@ def _beliefs(destination: Destination, messages: list[Message]) -> list[Belief]:
     tickets = {each.incident for each in messages if each.is_ticket}
     tickets -= {each.incident for each in messages if each.failing and not each.is_ticket}
     for message in messages:
-        if message.is_ticket or (
-            message.kind == "resolved" and not destination.is_pager and message.incident in tickets
-        ):
+        ends_ticket_in_chat = message.kind == "resolved" and not destination.is_pager and message.incident in tickets
+        if message.is_ticket or ends_ticket_in_chat:
             continue
         current = [each for each in beliefs if each.ending is None]
         for belief in current:
