@@ -4,12 +4,15 @@ from collections.abc import Iterator
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.evidence import unproven_recovery
+from tests.worlds.failures import SPANS, span_seconds
 from tests.worlds.messages import Message
 from tests.worlds.truth import HOLD, RETURN, SLACK, Belief, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RELOADS, Destination, Event, Service
 
 ALERT_LIFETIME = 240.0
 """Alertmanager drops an alert that it is not sent again for this long."""
+PARTIAL_RECOVERY = 60.0
+"""A partial failure ends after this time without a failure, and at least three spans."""
 
 
 def wrong_all_clears(truth: Truth, destination: Destination) -> Iterator[Violation]:
@@ -19,6 +22,7 @@ def wrong_all_clears(truth: Truth, destination: Destination) -> Iterator[Violati
             yield from _false_all_clear(truth, destination, belief)
             yield from unproven_recovery(truth, destination, belief)
             yield from _return_not_held(truth, destination, belief)
+            yield from _partial_failure_not_held(truth, destination, belief)
             yield from _missing_all_clear(truth, destination, belief)
 
 
@@ -99,7 +103,9 @@ def _return_not_held(truth: Truth, destination: Destination, belief: Belief) -> 
     )
     if destination.is_pager or not is_return or first.failing != {service.name} or service.is_job:
         return []
-    if truth.acts(("restore", *CLOCK_STEPS)) or truth.acts_on(service, "resolve") or "intermittent" in first.text:
+    if truth.acts(("restore", *CLOCK_STEPS)) or truth.acts_on(service, "resolve"):
+        return []
+    if "intermittent" in first.text and not truth.is_flaky(service):  # it may be chronic, which has its own rule
         return []
     if any(truth.edits(service, kind) for kind in RELOADS) or truth.world.happenings(("cut",), service.name):
         return []
@@ -111,11 +117,30 @@ def _return_not_held(truth: Truth, destination: Destination, belief: Belief) -> 
     ]
     if not seen or until < seen[-1].end:
         return []
-    # The last failure may have been a whole interval before the end.
-    earliest = seen[-1].end - service.every - service.within + HOLD - SLACK
+    # The last failure may have been a whole interval before the end, or several if the service is flaky.
+    intervals = max(seen[-1].one_in, default=1)
+    earliest = seen[-1].end - intervals * service.every - service.within + HOLD - SLACK
     is_held = belief.ending is None or belief.ending.kind != "resolved" or belief.until >= earliest
     text = f"{destination.name} is told that {service.name} is back, less than ten minutes after its return"
     return truth.check(is_held, Violation(until, "return_held", text, service.name, destination.name))
+
+
+def _partial_failure_not_held(truth: Truth, destination: Destination, belief: Belief) -> list[Violation]:
+    """A few good results are normal in a partial failure, so its all-clear waits for a minute and for three spans."""
+    service, ending = truth.services[belief.service], belief.ending
+    if ending is None or ending.kind != "resolved" or destination.is_pager:
+        return []
+    latest = truth.outages(service, belief.last.at)[-1:]
+    is_partial = any(each.kind == "flaky" and truth.page_due(service, each.at) < each.end for each in latest)
+    if not is_partial or truth.acts_on(service, "resolve"):
+        return []
+    # The time counts from when too few locations are left for a quorum.
+    last_failures = {hit.location: hit.at for hit in truth.hits(service) if hit.answer != "ok" and hit.at < ending.at}
+    failed_at = sorted(last_failures.values())[-truth.world.quorum(service)]
+    healthy_seconds = max(PARTIAL_RECOVERY, SPANS * span_seconds(service))
+    is_held = ending.at >= failed_at + healthy_seconds - Allowance.ROUNDING.seconds
+    text = f"{destination.name} is told that {service.name} is back, {ending.at - failed_at:.0f} s after a failure"
+    return truth.check(is_held, Violation(ending.at, "partial_failure_held", text, service.name, destination.name))
 
 
 def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -> list[Violation]:
@@ -154,8 +179,10 @@ def _over_at(truth: Truth, destination: Destination, belief: Belief, services: l
         if failure.at <= truth.delivered_by(destination, over_at):
             over_at = max(over_at, truth.recovered_by(service, failure, is_held=True))
             if truth.allows(Allowance.INTERMITTENT, truth.may_be_intermittent(service, failure.end)):
-                spans = 3 * max(service.every, service.page_after or 30)
-                over_at = max(over_at, truth.after(failure.end, truth.seconds_to_recover(service) + max(60, spans)))
+                spans = SPANS * span_seconds(service)
+                over_at = max(
+                    over_at, truth.after(failure.end, truth.seconds_to_recover(service) + max(PARTIAL_RECOVERY, spans))
+                )
     return over_at
 
 

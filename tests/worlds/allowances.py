@@ -50,6 +50,8 @@ class Allowance(Enum):
     UNCERTAIN_ENDS = (
         "Where probes were lost or outvoted, each end of an outage may be off by an interval and a timeout."
     )
-    SAMPLED_FAILURES = "In a partial failure, a failed planned probe stands for its whole interval."
+    SAMPLED_FAILURES = (
+        "In a partial failure, a failed planned probe stands for its whole interval, but one at each end may not count."
+    )
     PROBE_ACROSS_A_GAP = "A probe that is under way in a pause or a restore makes the time since its start watched."
     STEP_FORWARD = "A step forward looks like a time in which fivenines was off, until the next probe."

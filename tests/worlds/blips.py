@@ -27,7 +27,7 @@ def missing_pages_for_blips(truth: Truth) -> Iterator[Violation]:
 
 def _is_undisturbed(truth: Truth, service: Service) -> bool:
     """Return whether the requests from one location say exactly how much downtime fivenines has counted."""
-    is_plain_check = not (service.is_job or service.needs or service.has_extra_check)
+    is_plain_check = not (service.is_job or service.needs) and len(service.targets) == 1
     kinds_of_trouble = {event.kind for event in truth.world.events if event.subject == service.name}
     return (
         is_plain_check

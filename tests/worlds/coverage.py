@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 
 from tests.worlds.oracle import Verdict
 from tests.worlds.record import Record
+from tests.worlds.world import UNOWNED
 
 RULES = (
     # Pages, and what follows them.
@@ -14,7 +15,7 @@ RULES = (
     # Tickets.
     *("ticket", "learned_late", "monitoring_down", "needless_ticket", "ticket_out_of_hours"),
     # All-clears.
-    *("all_clear", "false_all_clear", "unproven_recovery", "return_held"),
+    *("all_clear", "false_all_clear", "unproven_recovery", "return_held", "partial_failure_held"),
     # Needless messages.
     *("needless_not_theirs", "needless_muted", "needless_blip", "needless_acknowledged", "needless_return"),
     *("needless_reminder", "needless_recovered", "needless_early", "needless_fallback", "needless_repeated"),
@@ -26,6 +27,7 @@ RULES = (
     *("request_rate", "retries", "retry_after", "planned_probe", "first_probe", "outdated_probe"),
     # Downtime.
     *("missing_downtime", "false_downtime", "excluded_downtime", "downtime_sum", "uptime", "watched_time"),
+    "sampled_downtime",
 )
 """Every rule of the oracle, apart from ``no_exception``, which every world tests."""
 
@@ -47,9 +49,11 @@ def situations(record: Record, verdict: Verdict) -> set[Situation]:
     happenings = {act.kind for act in record.acts}
     for event in world.events:
         service = services.get(event.subject)
-        details = [event.repeat, event.is_excluded and "excluded", event.covers_team and "team"]
+        details = [event.repeat, event.is_excluded and "excluded", event.covers_team and "team", event.only]
         if service:
             details += [service.is_job and "job", service.needs and "follower", service.writes and "writes"]
+            details += [service.addresses > 1 and "addresses", service.gives_up and "gives up"]
+            details += [service.team == UNOWNED and "unowned"]
         happenings |= {event.kind, *(f"{event.kind} {detail}" for detail in details if detail)}
     happenings |= {each.kind for each in world.destinations} | {f"{world.locations} locations"}
     return {(rule,) for rule in verdict.tested} | {(rule, each) for rule in verdict.tested for each in happenings}

@@ -4,9 +4,10 @@ An outage counts from its first failed request to the next good one, to the seco
 window does not count. Where the requests leave the ends open, each may be off by an interval and a timeout.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from math import inf
+from math import inf, isclose
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.record import Act, Downtime, Hit
@@ -21,7 +22,7 @@ from tests.worlds.truth import (
     Truth,
     Violation,
 )
-from tests.worlds.world import CLOCK_STEPS, RELOADS, Event, Service
+from tests.worlds.world import CLOCK_STEPS, OUTAGES, RELOADS, Event, Service
 
 ALWAYS = [(0.0, inf)]
 MAX_VOUCHED_SECONDS = 300.0
@@ -32,13 +33,16 @@ def wrong_downtime(truth: Truth) -> Iterator[Violation]:
     """Yield a violation for downtime that is missing, that never happened, or that the figures do not add up to."""
     for name, downtime in truth.record.downtime.items():
         yield from _wrong_stretches(truth, truth.services[name], downtime)
+        yield from _wrong_sample(truth, truth.services[name], downtime)
         yield from _wrong_figures(truth, truth.services[name], downtime)
 
 
 def _wrong_stretches(truth: Truth, service: Service, downtime: Downtime) -> Iterator[Violation]:
     counted = [(start, end) for start, end, _ in downtime.stretches]
-    counted_in_full = [(start, end) for start, end, share in downtime.stretches if share == 1]
-    shown = ", ".join(f"{start:.0f} to {end:.0f} s" for start, end in counted) or "none"
+    counted_in_full = _with_the_right_share(truth, service, downtime)
+    shown = (
+        ", ".join(f"{share:.0%} of {start:.0f} to {end:.0f} s" for start, end, share in downtime.stretches) or "none"
+    )
     certain, possible = _certain(truth, service), _possible(truth, service)
     surely_excluded, maybe_excluded = _excluded(truth, service)
     owed = _by_the_clock(truth, _without(certain, maybe_excluded))
@@ -52,6 +56,38 @@ def _wrong_stretches(truth: Truth, service: Service, downtime: Downtime) -> Iter
         for start, end in (wrong or tested)[:1]:
             text = f"{service.name} from {start:.1f} to {end:.1f} s; it has {shown}"
             yield from truth.check(not wrong, Violation(truth.world.seconds, rule, text, service.name))
+
+
+def _with_the_right_share(truth: Truth, service: Service, downtime: Downtime) -> list[Span]:
+    """Return the times that count with the share of the service's addresses that were down."""
+    if service.addresses == 1:
+        return [(start, end) for start, end, share in downtime.stretches if share == 1]
+    spans = []
+    for outage in truth.world.happenings(OUTAGES, service.name):
+        true_share = len(outage.failing_targets(service)) / service.addresses
+        # Each address has its own probes, so the share changes in steps at either end.
+        ends = [(at - _margin(service), at + _margin(service)) for at in (outage.at, outage.end)]
+        for start, end, share in downtime.stretches:
+            spans += _within([(start, end)], [(outage.at, outage.end), *ends] if isclose(share, true_share) else ends)
+    return spans
+
+
+def _wrong_sample(truth: Truth, service: Service, downtime: Downtime) -> list[Violation]:
+    """Each failed probe of a flaky service stands for its interval, as far as a quorum of the locations agree."""
+    outages = truth.outages(service)
+    is_only_flaky = outages and all(each.kind == "flaky" for each in outages)
+    if not is_only_flaky or truth.acts(("maintenance", "resolve", *CANARY_ABSENCES)):
+        return []
+    if any(min(each.end, _known_until(truth)) < truth.page_due(service, each.at) for each in outages):
+        return []
+    failures = Counter(hit.location for hit in truth.record.hits if hit.service == service.name and hit.answer != "ok")
+    _, agreed = failures.most_common()[truth.world.quorum(service) - 1]
+    seconds_each = service.every / service.addresses
+    expected = agreed * seconds_each
+    truth.allows(Allowance.SAMPLED_FAILURES)
+    is_right = expected - 2 * len(outages) * seconds_each <= downtime.seconds <= expected
+    text = f"{service.name} has {downtime.seconds:g} s, but a quorum saw {agreed} failures of {seconds_each:g} s each"
+    return truth.check(is_right, Violation(truth.world.seconds, "sampled_downtime", text, service.name))
 
 
 def _wrong_figures(truth: Truth, service: Service, downtime: Downtime) -> Iterator[Violation]:
@@ -179,6 +215,8 @@ def _certain(truth: Truth, service: Service) -> list[Span]:
     unwatched = [*_without(ALWAYS, _running(truth)), *_lost(truth), *unknown]
     spans = []
     for outage in truth.outages(service):
+        if outage.kind == "flaky":  # only the sum of its downtime is certain
+            continue
         watched = _without([(outage.at, outage.end)], unwatched)
         spans += [(start + margin, end - margin) for start, end in watched if end - start > 2 * margin]
         if _is_measurable(truth, service, outage):
@@ -202,7 +240,7 @@ def _is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
         or truth.acts(("restore", *CLOCK_STEPS))
         or truth.acts((*CANARY_ABSENCES, *CANARY_PAUSES), since - LAPSE, until)
         or any(truth.edits(service, kind, since, until) for kind in RELOADS)
-        or truth.world.happenings(("cut", "last_gasp"), service.name)
+        or truth.world.happenings(("cut", "last_gasp", "flaky"), service.name)
     )
     if truth.allows(Allowance.UNCERTAIN_ENDS, is_disturbed):
         return False
@@ -213,8 +251,8 @@ def _is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
 
 def _runs(hits: list[Hit], outage: Event) -> Iterator[tuple[list[Hit], float]]:
     """Yield for each check and location the requests that failed in an outage, and the time of its next good one."""
-    for check in sorted({(hit.location, hit.is_extra_check) for hit in hits}):
-        own = [hit for hit in hits if (hit.location, hit.is_extra_check) == check]
+    for check in sorted({(hit.location, hit.target) for hit in hits}):
+        own = [hit for hit in hits if (hit.location, hit.target) == check]
         failed = [hit for hit in own if outage.at <= hit.at < outage.end and hit.answer != "ok"]
         last_at = failed[-1].at if failed else outage.at
         yield failed, next((hit.at for hit in own if hit.at > last_at and hit.answer == "ok"), inf)

@@ -5,7 +5,7 @@ from itertools import groupby
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.record import Hit
-from tests.worlds.world import Service
+from tests.worlds.world import Event, Service
 
 WINDOW_SECONDS = 600.0
 SPANS, MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO = 3, 4, 0.05
@@ -55,8 +55,19 @@ class Failures:
         return sum(len(run) == 1 or len(each) < locations for run, each in zip(self._runs, agreeing, strict=True)) > 1
 
 
+def span_seconds(service: Service) -> float:
+    """Return the longest that a span of the rule for partial failures can be."""
+    return max(service.every, service.page_after or 30)
+
+
+def seconds_to_partial_failure(service: Service, flaky: Event) -> float:
+    """Return the time in which each location sees enough of a flaky service's failures, with one in each span."""
+    gap = max(flaky.one_in) * service.every
+    return gap + max((MIN_PARTIAL_FAILURES - 1) * gap, (SPANS - 1) * span_seconds(service) + gap)
+
+
 def runs_of_failures(hits: list[Hit]) -> Iterator[list[Hit]]:
     """Yield each series of failed requests of one check from one location."""
-    for check in {(hit.location, hit.is_extra_check) for hit in hits}:
-        own = (hit for hit in hits if (hit.location, hit.is_extra_check) == check)
+    for check in {(hit.location, hit.target) for hit in hits}:
+        own = (hit for hit in hits if (hit.location, hit.target) == check)
         yield from (list(run) for is_good, run in groupby(own, lambda hit: hit.answer == "ok") if not is_good)

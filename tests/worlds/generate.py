@@ -3,9 +3,11 @@
 from dataclasses import replace
 from random import Random
 
-from tests.worlds.long_outages import MONITORING_PLOTS, SERVICE_PLOTS, world_with_long_outages
+from tests.worlds.long_outages import MONITORING_PLOTS, SERVICE_PLOTS, WITH_OWN_ABSENCES
 from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
+from tests.worlds.partial_troubles import PARTIAL_PLOTS, WITH_LOST_PINGS
 from tests.worlds.repeats import with_repeats
+from tests.worlds.small_worlds import small_world
 from tests.worlds.teams import with_teams
 from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, KINDS, OUTAGES, Destination, Event, Service, World
 
@@ -34,12 +36,15 @@ def _with_group_intervals(rng: Random, world: World) -> World:
 
 
 def _without_teams(seed: int) -> World:
-    """Return a seed's plain world. Nine in twenty have long outages, and two have repeats.
+    """Return a seed's plain world. Of twenty, seven have long outages, two partial troubles, and two repeats.
 
     In half of the others, something happens to fivenines itself.
     """
-    if seed % 10 in (1, 3, 7, 9) or seed % 20 == 0:
-        world = world_with_long_outages(seed, SERVICE_PLOTS if seed % 20 else MONITORING_PLOTS)
+    if seed % 10 == 9:
+        world = small_world(seed, PARTIAL_PLOTS, WITH_LOST_PINGS)
+        return replace(world, events=_possible(world, world.events))
+    if seed % 10 in (1, 3, 7) or seed % 20 == 0:
+        world = small_world(seed, SERVICE_PLOTS if seed % 20 else MONITORING_PLOTS, WITH_OWN_ABSENCES)
         return replace(world, events=_possible(world, world.events))
     if seed % 10 == 5:
         world = with_repeats(Random(f"repeats {seed}"), _with_plots(seed))

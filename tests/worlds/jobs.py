@@ -53,12 +53,14 @@ class Job:
             await self._send("end", run_id)
 
     async def _send(self, step: str, run_id: str | None) -> None:
-        """Repeat a ping until the engine takes it."""
+        """Repeat a ping until the engine takes it, unless this job gives up."""
         while True:
             await self._engine.is_reachable()
             kind = "start" if step == "start" else "fail" if self._trouble() == "error" else "success"
             if await self._engine.ping(self._service.name, Ping(kind=kind, run_id=run_id)):
                 if step == "end":
                     self._record.run_ends.append(RunEnd(self._now(), self._service.name, kind == "success"))
+                return
+            if self._service.gives_up:
                 return
             await asyncio.sleep(1.0)

@@ -1,129 +1,20 @@
-"""Small worlds in which an outage outlasts what follows its page.
+"""Plots in which an outage outlasts what follows its page.
 
 That is an escalation, a fallback, a reminder, a maintenance window, or the ten minutes for which a return is held open.
-Little else happens in them, so the oracle has few excuses and can demand each message to within seconds.
 """
 
-from collections.abc import Callable
 from dataclasses import replace
 from random import Random
 
-from tests.worlds.world import ABSENCES, JOB_GRACE_SECONDS, KINDS, Destination, Event, Service, World
-
-CHATS = ("webhook", "slack")
-Plot = Callable[[Random, World, float], World]
-"""Adds events to a world, from a time on. They are about its first service, and may involve the second."""
-
-
-def world_with_long_outages(seed: int, plots: dict[Plot, float]) -> World:
-    """Return a world of three services: two for a plot, and one that may fail meanwhile for a reason of its own."""
-    rng = Random(f"long outages {seed}")
-    plot = rng.choices(list(plots), list(plots.values()))[0]
-    world = plot(rng, _installation(rng, seed), rng.uniform(15, 30))
-    calm_at = max(event.end for event in world.events)
-    if rng.random() < 0.4:
-        bystander = world.services[2]
-        start = rng.uniform(10, min(calm_at, 200))
-        world = _with(world, Event(start, "error", bystander.name, _seconds_to_page(bystander) + rng.uniform(10, 100)))
-    if plot not in (_silent_job, _unseen, _restored, _blind) and rng.random() < 0.45:
-        world = _with(world, _short_absence(rng, world, rng.uniform(30, calm_at)))
-    calm_at = max(event.end for event in world.events)
-    return _without_idle_parts(replace(world, seconds=max(world.seconds, round(calm_at) + 55)))
-
-
-def _installation(rng: Random, seed: int) -> World:
-    services = []
-    for number, name in enumerate(("alder", "beech", "cedar"), start=1):
-        every, within = rng.choice([(5, 2), (10, 2), (10, 5), (20, 5)])
-        service = Service(
-            name,
-            team="red" if number == 1 else rng.choice(["red", "blue"]),
-            address=f"192.0.2.{number}",
-            every=every,
-            within=within,
-            page_after=rng.choice([None, 3, 10, 20]),
-            remind=rng.choice([30, 45, 60, 60, 3600, None]),
-        )
-        services.append(service)
-    destinations = []
-    for team in sorted({service.team for service in services}):
-        kinds = [rng.choice(CHATS), *rng.choice([[], ["pagerduty"], ["pagerduty"], ["alertmanager"]])]
-        destinations += [Destination(f"{team}-{kind}", kind, team, takes_tickets=rng.random() < 0.7) for kind in kinds]
-    escalation = rng.choice([None, 30, 50, 90])
-    if escalation:
-        destinations.append(Destination("manager", rng.choice(KINDS), None, takes_tickets=False))
-    locations = rng.choice([1, 1, 1, 1, 1, 2])
-    return World(tuple(services), tuple(destinations), (), 0, locations, escalation, seed=seed)
-
-
-def _without_idle_parts(world: World) -> World:
-    """Drop the services to which nothing happens, and the destinations that are left without one."""
-    involved = {event.subject for event in world.events} | {service.needs for service in world.services}
-    for service in world.services:
-        if service.name not in involved:
-            world = world.without_service(service.name)
-    teams = {service.team for service in world.services}
-    for destination in world.destinations:
-        if destination.team and destination.team not in teams:
-            world = world.without_destination(destination.name)
-    return world
-
-
-def _with(world: World, *events: Event) -> World:
-    return replace(world, events=(*world.events, *events))
-
-
-def _with_service(world: World, service: Service) -> World:
-    return replace(world, services=tuple(service if each.name == service.name else each for each in world.services))
-
-
-def _seconds_to_page(service: Service) -> float:
-    if service.is_job:
-        return service.every + JOB_GRACE_SECONDS + service.run_seconds
-    return service.every + 2 * service.within + (service.page_after or 3)
-
-
-def _outage(rng: Random, service: Service, at: float, seconds_after_page: float) -> Event:
-    kind = rng.choice(["error", "error", "error", "hang"])
-    return Event(at, kind, service.name, _seconds_to_page(service) + seconds_after_page)
-
-
-def _short_absence(rng: Random, world: World, at: float) -> Event:
-    """Return a restart or a reload, after which every wait must go on where it was."""
-    if rng.random() < 0.3:
-        return Event(at, "change", world.services[2].name)
-    return Event(at, rng.choice(["kill", "restart"]), rng.choice(["", "", "centre"]), rng.choice([1, 1, 5]))
-
-
-def _mute(rng: Random, service: Service, at: float, seconds: float) -> list[Event]:
-    """Return a silence or a window that is over after these seconds, by itself or because somebody ends it."""
-    mute = Event(at, "silence", service.name, seconds) if rng.random() < 0.35 else _window(rng, service, at, seconds)
-    mute = replace(mute, covers_team=rng.random() < 0.2)
-    if rng.random() < 0.25:
-        return [replace(mute, seconds=seconds + 60), Event(at + seconds, "end_mute", service.name)]
-    return [mute]
-
-
-def _window(rng: Random, service: Service, at: float, seconds: float) -> Event:
-    """Return a maintenance window. Some that repeat have no occurrence today."""
-    repeat = rng.choice(["", "", "", "daily", "daily", "weekdays", "weekly"])
-    return Event(
-        at,
-        "maintenance",
-        service.name,
-        seconds,
-        notice=round(rng.choice([0, at - 5, at - 5])),
-        repeat=repeat,
-        days_ago=rng.choice([0, 1, 3, 7, 14]) if repeat else 0,
-        is_excluded=rng.random() < 0.55,
-    )
+from tests.worlds.small_worlds import Plot, lasting_outage, mute_for, seconds_to_page, with_events, with_service
+from tests.worlds.world import ABSENCES, JOB_GRACE_SECONDS, KINDS, Destination, Event, World
 
 
 def _unanswered(rng: Random, world: World, at: float) -> World:
     """Nobody answers a page for minutes. Meanwhile the outage may spread to another check, or be muted or taken."""
     service = replace(world.services[0], has_extra_check=rng.random() < 0.3)
-    outage = _outage(rng, service, at, rng.choice([110, 140, 200]))
-    later = at + _seconds_to_page(service) + rng.choice([5, 15, 40, 70])
+    outage = lasting_outage(rng, service, at, rng.choice([110, 140, 200]))
+    later = at + seconds_to_page(service) + rng.choice([5, 15, 40, 70])
     events = [outage]
     if service.has_extra_check:
         first_part = replace(outage, seconds=round(later - at), spares_extra_check=True)
@@ -132,27 +23,27 @@ def _unanswered(rng: Random, world: World, at: float) -> World:
         case "acknowledge":
             events.append(Event(later, "acknowledge", service.name))
         case "mute":
-            events += _mute(rng, service, later, rng.choice([30, 70]))
+            events += mute_for(rng, service, later, rng.choice([30, 70]))
         case "both":
-            events += [Event(later, "acknowledge", service.name), *_mute(rng, service, later + 10, 30)]
+            events += [Event(later, "acknowledge", service.name), *mute_for(rng, service, later + 10, 30)]
         case "resolve":
             events.append(Event(later, "resolve", service.name))
         case "tickets":
             events.append(Event(at - 5, "silence_tickets", service.name, outage.seconds))
-    return _with(_with_service(world, service), *events)
+    return with_events(with_service(world, service), *events)
 
 
 def _maintained(rng: Random, world: World, at: float) -> World:
     """A service fails in its window, and perhaps before it or beyond its end."""
     service = world.services[0]
-    lead = _seconds_to_page(service) + 15
+    lead = seconds_to_page(service) + 15
     inside = lead + rng.choice([10, 40])
     starts_early, overruns = rng.random() < 0.3, rng.random() < 0.7
     window_at = at + lead if starts_early else at - 5
     window_end = window_at + inside + 5
     outage_end = window_end + lead + rng.choice([10, 70]) if overruns else window_end - 5
-    mute = _mute(rng, service, window_at, window_end - window_at)
-    return _with(world, Event(at, "error", service.name, outage_end - at), *mute)
+    mute = mute_for(rng, service, window_at, window_end - window_at)
+    return with_events(world, Event(at, "error", service.name, outage_end - at), *mute)
 
 
 def _maintained_cause(rng: Random, world: World, at: float) -> World:
@@ -161,7 +52,7 @@ def _maintained_cause(rng: Random, world: World, at: float) -> World:
     follower = replace(world.services[1], needs=cause.name)
     if rng.random() < 0.2:
         follower = replace(follower, is_job=True, every=30)
-    lead = _seconds_to_page(cause) + _seconds_to_page(follower)
+    lead = seconds_to_page(cause) + seconds_to_page(follower)
     cause_outage = Event(at, "error", cause.name, lead + 20)
     follower_outage = Event(at + rng.uniform(0, 5), "error", follower.name, cause_outage.seconds)
     seconds = cause_outage.seconds + 25
@@ -175,7 +66,7 @@ def _maintained_cause(rng: Random, world: World, at: float) -> World:
             seconds += lead + 25
         case _:
             events = [follower_outage]
-    return _with(_with_service(world, follower), *events, *_mute(rng, cause, at - 5, seconds))
+    return with_events(with_service(world, follower), *events, *mute_for(rng, cause, at - 5, seconds))
 
 
 def _with_fallback(rng: Random, world: World) -> tuple[World, Destination]:
@@ -190,60 +81,62 @@ def _undelivered(rng: Random, world: World, at: float) -> World:
     """A destination is away when a page is due: for a moment, for a part of the outage, or beyond its end."""
     world, destination = _with_fallback(rng, world)
     service = world.services[0]
-    outage = _outage(rng, service, at, rng.choice([60, 130]))
-    absence = Event(at - 2, rng.choice(ABSENCES), destination.name, _seconds_to_page(service) + rng.choice([40, 90]))
+    outage = lasting_outage(rng, service, at, rng.choice([60, 130]))
+    absence = Event(at - 2, rng.choice(ABSENCES), destination.name, seconds_to_page(service) + rng.choice([40, 90]))
     if rng.random() < 0.25:
-        absence = replace(absence, kind="503", seconds=_seconds_to_page(service) - 2 * service.within + 3)
-    return _with(world, outage, absence)
+        absence = replace(absence, kind="503", seconds=seconds_to_page(service) - 2 * service.within + 3)
+    return with_events(world, outage, absence)
 
 
 def _queued(rng: Random, world: World, at: float) -> World:
     """A destination goes away after a page, so the next page waits behind an update, a reminder or an all-clear."""
     world, destination = _with_fallback(rng, world)
     service, other = world.services[0], replace(world.services[1], team="red")
-    lead = _seconds_to_page(service)
+    lead = seconds_to_page(service)
     away_at = at + lead + 6
     match rng.choice(["return", "mute", "other", "follower"]):
         case "return":
             first = Event(at, "error", service.name, lead + 10)
-            events = [first, _outage(rng, service, first.end + lead + 25, 60)]
+            events = [first, lasting_outage(rng, service, first.end + lead + 25, 60)]
         case "mute":
             service = replace(service, remind=30)
-            events = [_outage(rng, service, at, 125 + lead), *_mute(rng, service, away_at + 35, 20)]
+            events = [lasting_outage(rng, service, at, 125 + lead), *mute_for(rng, service, away_at + 35, 20)]
         case story:
             other = replace(other, needs=service.name if story == "follower" else None)
-            second = _outage(rng, other, away_at + 15, 50)
+            second = lasting_outage(rng, other, away_at + 15, 50)
             first = Event(at, "error", service.name, second.end - at)
             events = [first, Event(away_at + 3, "acknowledge", service.name), second]
     seconds = max(event.end for event in events) - away_at
     absence = Event(away_at, rng.choice(ABSENCES), destination.name, seconds)
-    return _with(_with_service(_with_service(world, service), other), *events, absence)
+    return with_events(with_service(with_service(world, service), other), *events, absence)
 
 
 def _returning(rng: Random, world: World, at: float) -> World:
     """A service returns after its all-clear and stays down, until that is escalated and reminded of."""
     service = world.services[0]
-    first = _outage(rng, service, at, 10)
-    second = _outage(rng, service, first.end + _seconds_to_page(service) + rng.uniform(25, 60), rng.choice([150, 230]))
+    first = lasting_outage(rng, service, at, 10)
+    second = lasting_outage(
+        rng, service, first.end + seconds_to_page(service) + rng.uniform(25, 60), rng.choice([150, 230])
+    )
     acknowledgement = [Event(first.end - 3, "acknowledge", service.name)] if rng.random() < 0.5 else []
-    return _with(world, first, second, *acknowledgement)
+    return with_events(world, first, second, *acknowledgement)
 
 
 def _held_open(rng: Random, world: World, at: float) -> World:
     """A service returns once or twice for a short time, and then works for more than ten minutes."""
     service = replace(world.services[0], every=30)
-    events = [_outage(rng, service, at, 10)]
+    events = [lasting_outage(rng, service, at, 10)]
     for gap in rng.choice([[70], [70], [200], [70, 60]]):
-        events.append(_outage(rng, service, events[-1].end + gap, 10))
-    return replace(_with(_with_service(world, service), *events), seconds=round(events[-1].end) + 690, locations=1)
+        events.append(lasting_outage(rng, service, events[-1].end + gap, 10))
+    return replace(with_events(with_service(world, service), *events), seconds=round(events[-1].end) + 690, locations=1)
 
 
 def _much_later(rng: Random, world: World, at: float) -> World:
     """A service fails again shortly before or after the half hour in which that would be a return."""
     service = replace(world.services[0], every=60)
-    first = _outage(rng, service, at, 10)
-    second = _outage(rng, service, first.end + rng.choice([1500, 1950]), 50)
-    return replace(_with(_with_service(world, service), first, second), locations=1)
+    first = lasting_outage(rng, service, at, 10)
+    second = lasting_outage(rng, service, first.end + rng.choice([1500, 1950]), 50)
+    return replace(with_events(with_service(world, service), first, second), locations=1)
 
 
 def _shared(rng: Random, world: World, at: float) -> World:
@@ -251,7 +144,7 @@ def _shared(rng: Random, world: World, at: float) -> World:
     first, second = world.services[:2]
     is_follower = rng.random() < 0.5
     second = replace(second, needs=first.name) if is_follower else replace(second, address=first.address)
-    lead = max(_seconds_to_page(first), _seconds_to_page(second))
+    lead = max(seconds_to_page(first), seconds_to_page(second))
     later = rng.choice([0, lead + 5]) if is_follower else 0
     events = [
         Event(at, "error", first.name, later + lead + rng.choice([30, 110])),
@@ -260,7 +153,7 @@ def _shared(rng: Random, world: World, at: float) -> World:
     if rng.random() < 0.6:
         kind = rng.choice(["acknowledge", "acknowledge_own", "acknowledge_own"])
         events.append(Event(at + later + lead + 8, kind, rng.choice([first, second]).name))
-    return _with(_with_service(world, second), *events)
+    return with_events(with_service(world, second), *events)
 
 
 def _silent_job(rng: Random, world: World, at: float) -> World:
@@ -268,9 +161,9 @@ def _silent_job(rng: Random, world: World, at: float) -> World:
     job = replace(world.services[0], is_job=True, every=rng.choice([30, 60]), run_seconds=rng.choice([0, 0, 3]))
     kind = rng.choice(["hang", "hang", "hang", "error", "stuck"])
     job = replace(job, run_seconds=3, has_run_ids=rng.random() < 0.5) if kind == "stuck" else job
-    trouble = Event(at, kind, job.name, _seconds_to_page(job) + rng.choice([40, 110]))
+    trouble = Event(at, kind, job.name, seconds_to_page(job) + rng.choice([40, 110]))
     due_at = 1 + job.every + job.run_seconds  # its first run starts after a second
-    later = at + _seconds_to_page(job) + 8
+    later = at + seconds_to_page(job) + 8
     events = []
     match rng.choice(["nothing", "restart", "restart", "restart", "off", "mute", "acknowledge", "resolve"]):
         case "restart":
@@ -279,14 +172,14 @@ def _silent_job(rng: Random, world: World, at: float) -> World:
             events = [Event(due_at - 12, rng.choice(["kill", "restart"]), "", 30)]
             trouble = replace(trouble, seconds=4 * job.every + 40)
         case "mute":
-            events = _mute(rng, job, at - 5, later - at + 10)
-            trouble = replace(trouble, seconds=2 * _seconds_to_page(job) + 35)
+            events = mute_for(rng, job, at - 5, later - at + 10)
+            trouble = replace(trouble, seconds=2 * seconds_to_page(job) + 35)
         case "acknowledge":
             events = [Event(later, "acknowledge", job.name)]
         case "resolve":
             events = [Event(later, "resolve", job.name)]
-            trouble = replace(trouble, seconds=2 * _seconds_to_page(job) + 30)
-    return _with(_with_service(world, job), trouble, *events)
+            trouble = replace(trouble, seconds=2 * seconds_to_page(job) + 30)
+    return with_events(with_service(world, job), trouble, *events)
 
 
 def _late_job(rng: Random, world: World, at: float) -> World:
@@ -297,38 +190,38 @@ def _late_job(rng: Random, world: World, at: float) -> World:
         events = [Event(due_at - 1, "hang", job.name, JOB_GRACE_SECONDS - 2)]
     else:
         events = [Event(due_at - 5, "kill", "", 25), Event(due_at - 1, "hang", job.name, job.every)]
-    return _with(_with_service(world, job), *events)
+    return with_events(with_service(world, job), *events)
 
 
 def _cut_off(rng: Random, world: World, at: float) -> World:
     """One of two locations cannot reach a service for minutes, which is a ticket."""
-    return _with(replace(world, locations=2), Event(at, "cut", world.services[0].name, rng.choice([130, 200])))
+    return with_events(replace(world, locations=2), Event(at, "cut", world.services[0].name, rng.choice([130, 200])))
 
 
 def _unseen(rng: Random, world: World, at: float) -> World:
     """An outage comes and goes while the engine is away."""
-    outage = Event(at + 2, "error", world.services[0].name, _seconds_to_page(world.services[0]) + 10)
+    outage = Event(at + 2, "error", world.services[0].name, seconds_to_page(world.services[0]) + 10)
     absence = Event(at, rng.choice(["kill", "restart"]), "", outage.seconds + rng.choice([15, 40]))
-    return replace(_with(world, outage, absence), seconds=round(absence.end) + 90)
+    return replace(with_events(world, outage, absence), seconds=round(absence.end) + 90)
 
 
 def _restored(rng: Random, world: World, at: float) -> World:
     """A backup of an acknowledged outage is restored while that goes on."""
     service = world.services[0]
-    paged_at = at + _seconds_to_page(service)
+    paged_at = at + seconds_to_page(service)
     events = [
-        _outage(rng, service, at, _seconds_to_page(service) + 70),
+        lasting_outage(rng, service, at, seconds_to_page(service) + 70),
         Event(paged_at + 5, "acknowledge", service.name),
         Event(paged_at + 15, "backup"),
         Event(paged_at + 30, "restore", "", 3),
     ]
-    return _with(world, *events)
+    return with_events(world, *events)
 
 
 def _blind(rng: Random, world: World, at: float) -> World:
     """The only canary is away for a minute, in which a service begins to fail."""
     absence = Event(at, rng.choice(["kill", "restart", "pause"]), "az1", 60)
-    return _with(replace(world, locations=1), absence, _outage(rng, world.services[0], at + 30, 60))
+    return with_events(replace(world, locations=1), absence, lasting_outage(rng, world.services[0], at + 30, 60))
 
 
 MONITORING_PLOTS: dict[Plot, float] = {_cut_off: 2.5, _unseen: 1, _restored: 1, _blind: 1}
@@ -346,3 +239,5 @@ SERVICE_PLOTS: dict[Plot, float] = {
     _silent_job: 4,
     _late_job: 0.7,
 }
+WITH_OWN_ABSENCES = (_silent_job, _unseen, _restored, _blind)
+"""The plots that decide for themselves when fivenines is away."""

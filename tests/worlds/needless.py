@@ -211,8 +211,8 @@ class _Call:
         if truth.allows(Allowance.INTERMITTENT, truth.may_be_intermittent(service, self.message.at)):
             return None
         good = [hit for hit in truth.record.hits if hit.service == service.name and self._outage.end <= hit.at]
-        checks = {(hit.location, hit.is_extra_check) for hit in good if hit.at + service.within < self.decided_at}
-        return len(checks) == truth.world.locations * (1 + service.has_extra_check)
+        checks = {(hit.location, hit.target) for hit in good if hit.at + service.within < self.decided_at}
+        return len(checks) == truth.world.locations * len(service.targets)
 
     def _is_early_escalation(self) -> bool | None:
         """An escalation comes before its wait, which counts from the incident's first page."""

@@ -129,7 +129,7 @@ class _OwedMessages:
         return self.truth.naming(self.destination, self.service, since, until)
 
     def _is_acknowledged(self, since: float, until: float) -> bool:
-        return bool(self.truth.acts_on(self.service, "acknowledge", since, until))
+        return bool(self.truth.acknowledgements(self.service, since, until))
 
     def _may_be_left_out(self, destination: Destination, until: float) -> bool:
         """Return whether a pager may have the page of a needed service only, because one of the two is a job."""

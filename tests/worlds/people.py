@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 from tests.worlds.engine import EngineProcess
 from tests.worlds.messages import read_messages
 from tests.worlds.record import Act, Record
-from tests.worlds.world import INCIDENT_ACTIONS, Event, World
+from tests.worlds.world import FIRST_TARGET, INCIDENT_ACTIONS, OUTAGES, Event, World
 
 
 class People:
@@ -82,17 +82,37 @@ class People:
 
     def _scope(self, event: Event) -> tuple[dict[str, str], frozenset[str]]:
         """Return the scope of a silence or a window, and the services in it."""
+        service = self._world.service(event.subject)
         if not event.covers_team:
-            return {"service": event.subject}, frozenset([event.subject])
-        team = next(each.team for each in self._world.services if each.name == event.subject)
+            narrower = {
+                "": {},
+                "check": {"endpoint": f"{service.name}-{service.name}"},  # named after its service and its path
+                "address": {"router": service.hosts_and_ports[0]},
+                "zone": {"zone": "az1"},
+            }
+            return {"service": service.name} | narrower[event.only], frozenset([service.name])
+        team = service.team
         names = [each.name for each in self._world.services if each.team == team]
         scope = {"team": team} if self._world.team(team) else {"service": ",".join(names)}
         return scope, frozenset(names)
 
     def _note_mute(self, event: Event, path: str, act: Act | None) -> None:
+        if act and event.only:
+            act = self._until_outgrown(act, event.subject)
         self._latest_mute[event.subject] = path, act
         if act:
             self._record.acts.append(act)
+
+    def _until_outgrown(self, mute: Act, name: str) -> Act:
+        """Return a mute of a service's first target as far as it holds. If more fails, it excludes no downtime."""
+        service = self._world.service(name)
+        outages = self._world.happenings(OUTAGES, name)
+        spreads = [each.at for each in outages if each.failing_targets(service) != (FIRST_TARGET,)]
+        if not spreads:
+            return mute
+        if mute.end <= min(spreads):
+            return mute._replace(is_excluded=False)
+        return mute._replace(end=min(spreads), is_excluded=False, is_outgrown=True)
 
     async def _end_mute(self, service: str) -> None:
         at = self._now()

@@ -3,6 +3,11 @@
 from tests.worlds.planted import Fault
 
 FAULTS = {
+    "a_partial_failure_counts_from_its_start": Fault(
+        "cfa.detectors.checks.votes:ServiceVotes._remember",
+        "*still_needed, ",
+        "",
+    ),
     "a_return_replaces_the_earlier_downtime": Fault(
         "cfa.detectors.checks.downtime:DowntimeMeter.add",
         "self.ended.append(stretch)",

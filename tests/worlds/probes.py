@@ -16,17 +16,17 @@ FIRST_PROBE_SECONDS = 2.5
 def wrong_probes(truth: Truth) -> Iterator[Violation]:
     """Yield a violation for each check that a location sends too often, too rarely or in an outdated version."""
     for service, number in product(truth.world.services, range(truth.world.locations)):
-        for is_extra in () if service.is_job else {False, service.has_extra_check}:
-            yield from _Probes(truth, service, f"az{number + 1}", is_extra=is_extra).violations()
+        for target in () if service.is_job else service.targets:
+            yield from _Probes(truth, service, f"az{number + 1}", target).violations()
 
 
 class _Probes:
-    """The requests of one check from one location."""
+    """The requests of one target from one location."""
 
-    def __init__(self, truth: Truth, service: Service, location: str, *, is_extra: bool) -> None:
+    def __init__(self, truth: Truth, service: Service, location: str, target: str) -> None:
         self.truth, self.service, self.location = truth, service, location
-        check = service.name, location, is_extra
-        self.hits = [hit for hit in truth.record.hits if (hit.service, hit.location, hit.is_extra_check) == check]
+        check = service.name, location, target
+        self.hits = [hit for hit in truth.record.hits if (hit.service, hit.location, hit.target) == check]
         self.lateness = truth.lateness(location)
         edits = [act.end for kind in ("add", "change") for act in truth.edits(service, kind)]
         self.new_at = [0.0, *map(self._learned_at, edits)]

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.worlds.world import World
+from tests.worlds.world import FIRST_TARGET, World
 
 
 class Request(NamedTuple):
@@ -43,7 +43,7 @@ class Hit(NamedTuple):
     service: str
     location: str
     answer: str
-    is_extra_check: bool = False
+    target: str = FIRST_TARGET
     revision: int = 0
 
 
@@ -52,7 +52,8 @@ class Act(NamedTuple):
 
     ``services`` were failing on the incident's screen, and ``others`` were listed there too. What happened to the
     canary of a ``location`` has a kind that begins with ``canary_``. A reload has ``edited`` a service.
-    A maintenance window may be ``is_excluded`` from uptime.
+    A maintenance window may be ``is_excluded`` from uptime. A mute ``is_outgrown`` if it ends here because the outage
+    spreads beyond its scope.
     """
 
     at: float
@@ -64,6 +65,7 @@ class Act(NamedTuple):
     location: str = ""
     edited: str = ""
     is_excluded: bool = False
+    is_outgrown: bool = False
 
 
 class Downtime(NamedTuple):

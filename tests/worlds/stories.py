@@ -47,6 +47,7 @@ def _simplifications(world: World, violation: Violation) -> Iterator:
 
 def _with_one_location(world: World) -> World:
     needs_more = any(event.kind == "cut" or event.subject in ("az2", "az3") for event in world.events)
+    needs_more = needs_more or any(service.has_zones for service in world.services)
     return world if needs_more else replace(world, locations=1)
 
 
@@ -88,7 +89,7 @@ def _changes(hits: list[Hit]) -> Iterator[Hit]:
     """Yield the failed requests, and the two good ones that follow them."""
     good = {}
     for hit in hits:
-        check = hit.service, hit.location, hit.is_extra_check
+        check = hit.service, hit.location, hit.target
         good[check] = good.get(check, 2) + 1 if hit.answer == "ok" else 0
         if good[check] <= 2:
             yield hit
@@ -100,7 +101,7 @@ def _describe_violation(violation: Violation) -> str:
 
 
 def _describe_hit(hit: Hit) -> str:
-    return f"{hit.service}{'/extra' * hit.is_extra_check}{hit.location and f' from {hit.location}'}: {hit.answer}"
+    return f"{hit.service}{hit.target and f' {hit.target}'}{hit.location and f' from {hit.location}'}: {hit.answer}"
 
 
 def _describe(service: Service) -> str:
@@ -112,6 +113,7 @@ def _describe(service: Service) -> str:
     ]
     details += [] if service.is_job else [service.writes and "writes", service.has_extra_check and "an extra check"]
     details += [] if service.is_job or service.retries is None else [f"retries {service.retries}"]
+    details += [service.addresses > 1 and f"{service.addresses} addresses", service.gives_up and "repeats no ping"]
     details += [service.quorum and f"quorum {service.quorum}"]
     details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
     return f"{service.name}: {', '.join(filter(None, details))}"

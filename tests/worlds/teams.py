@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import datetime
 from random import Random
 
-from tests.worlds.world import ABSENCES, CLOCK_STEPS, KINDS, Destination, Event, Service, Team, World
+from tests.worlds.world import ABSENCES, CLOCK_STEPS, KINDS, UNOWNED, Destination, Event, Service, Team, World
 
 OFFICE_HOURS = ("mon-fri 09:00-18:00", "mon 09:00-09:01", "mon-fri 06:00-09:00", "tue-sun 08:00-18:00")
 MOMENTS = (
@@ -23,7 +23,7 @@ MOMENTS = (
 def with_teams(rng: Random, world: World) -> World:
     """Return the world with the same events, and teams that escalate after different times. One team has no part."""
     zone, moment, hours = rng.choice(MOMENTS)
-    owners = sorted({service.team for service in world.services})
+    owners = sorted({service.team for service in world.services} - {UNOWNED})
     teams = []
     for name, seconds in zip(owners, rng.sample([15, 40, 70], len(owners)), strict=True):
         steps = (seconds, f"{name}-leads"), (seconds + 25, "directors")

@@ -7,13 +7,14 @@ from math import inf
 from typing import NamedTuple
 
 from tests.worlds.allowances import Allowance
-from tests.worlds.failures import Failures
+from tests.worlds.failures import SPANS, Failures, seconds_to_partial_failure, span_seconds
 from tests.worlds.messages import NOBODY, Message, read_messages
 from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
     ABSENCES,
     CLOCK_STEPS,
     CONDITIONS,
+    FIRST_TARGET,
     JOB_GRACE_SECONDS,
     MUTES,
     OUTAGES,
@@ -41,6 +42,8 @@ RESPONSE_TIMEOUT = 30.0
 """The time for which fivenines waits for a destination's response."""
 JOB_EXCUSED_AFTER = 15.0
 """A job's run is excused if the engine was off for longer."""
+MAX_EXCUSED_PERIODS = 2
+"""Excuses end once the engine has listened in vain for so many of a job's periods."""
 MAX_FOLLOWER_WAIT = 180.0
 """In a window, a page waits at most this long for a result of the service that it needs."""
 
@@ -99,7 +102,8 @@ class Truth:
         self.beliefs = {name: _beliefs(each, self.messages[name]) for name, each in self.destinations.items()}
         self._hits = {name: [] for name in self.services}
         for hit in record.hits:
-            self._hits[hit.service] += [] if hit.is_extra_check else [hit]
+            if hit.target == FIRST_TARGET:
+                self._hits[hit.service].append(hit)
         self._outages = {name: self._find_outages(service) for name, service in self.services.items()}
 
     # --- Verdicts ---
@@ -139,7 +143,7 @@ class Truth:
         return outages
 
     def hits(self, service: Service) -> list[Hit]:
-        """Return the requests of a service's first check, which fails in each of its outages."""
+        """Return the requests of a service's first target, which fails in each of its outages."""
         return self._hits[service.name]
 
     def ended_by(self, hit: Hit) -> float:
@@ -170,9 +174,20 @@ class Truth:
         """Return the time by which a failure that is there at ``since`` has paged, and has lasted ``more_seconds``."""
         if service.is_job:
             return self._job_page_due(service, since, more_seconds)
+        if flaky := self._flaky_at(service, since):
+            return self.after(since, seconds_to_partial_failure(service, flaky) + more_seconds)
         probing = service.every * (1 if service.retries != 0 else 2) + 2 * service.within
         seconds = self._longest_wait(service, since) + probing + self._retry_after(service)
         return self._after_time_away(since, seconds + more_seconds)
+
+    def _flaky_at(self, service: Service, at: float) -> Event | None:
+        return next(
+            (each for each in self.world.happenings(("flaky",), service.name) if each.at <= at < each.end), None
+        )
+
+    def is_flaky(self, service: Service) -> bool:
+        """Return whether a service ever fails a steady share of its probes."""
+        return bool(self.world.happenings(("flaky",), service.name))
 
     def _job_page_due(self, job: Service, since: float, more_seconds: float) -> float:
         """A job that reports its failure pages at once, and a silent one when the grace of its next run is over."""
@@ -184,10 +199,20 @@ class Truth:
             counted_from = max((at for at in self._run_ends(job) if at < outage.end), default=counted_from)
         due_at = counted_from + job.every
         while off_until := self._off_until(due_at - JOB_GRACE_SECONDS, due_at + JOB_GRACE_SECONDS):
+            if self._has_listened_in_vain(job, counted_from, due_at):
+                break
             self.allows(Allowance.EXCUSED_RUN)
             due_at = max(due_at, off_until) + job.every
         deadline = max(since, due_at + JOB_GRACE_SECONDS)
         return self._postponed(deadline + more_seconds, self._disturbances(None))
+
+    def _has_listened_in_vain(self, job: Service, since: float, until: float) -> bool:
+        """Return whether the engine has run for so many of a job's periods that no further run is excused."""
+        absences = self.acts(ENGINE_ABSENCES, since, until)
+        if any(act.kind == "restore" for act in absences):
+            return False
+        listened_seconds = until - since - sum(act.end - act.at + SLACK for act in absences)
+        return listened_seconds >= MAX_EXCUSED_PERIODS * (job.every + JOB_GRACE_SECONDS)
 
     def _off_until(self, since: float, until: float) -> float | None:
         """Return the end of the engine's absences in a span, if they may be long enough to excuse a job's run."""
@@ -218,7 +243,7 @@ class Truth:
         limit = service.retry_limit
         hits = [hit for hit in self.hits(service) if outage.at <= hit.at < outage.end and hit.answer != "ok"]
         seen = next((hit for hit in hits if not self.is_lost(hit)), None)
-        if service.is_job or not seen or self.world.happenings(("cut",), service.name):
+        if service.is_job or outage.kind == "flaky" or not seen or self.world.happenings(("cut",), service.name):
             return inf
         if outage is not self.outages(service)[0] and not self._begins_afresh(service, outage, seen):
             return inf
@@ -270,7 +295,7 @@ class Truth:
     def _may_be_asked_for(self, service: Service, at: float) -> bool:
         """Return whether a check that only reads may just have been probed for another's failure, or after an absence."""
         since = at - service.within - RECOVERY - SLACK
-        others = [hit for hit in self.record.hits if hit.service != service.name or hit.is_extra_check]
+        others = [hit for hit in self.record.hits if hit.service != service.name or hit.target != FIRST_TARGET]
         has_failed = any(
             hit.answer != "ok" and hit.at <= at and since <= self.ended_by(hit) for hit in others if hit.location
         )
@@ -316,6 +341,8 @@ class Truth:
 
     def may_be_intermittent(self, service: Service, until: float = inf) -> bool:
         """Return whether a service's failures may have met the rule for partial or for chronic ones."""
+        if any(outage.kind == "flaky" for outage in self.outages(service, until)):
+            return True
         troubles = sorted(self.outages(service, until) + self.world.happenings(("cut",), service.name))
         if len(troubles) < 2:
             return False
@@ -356,7 +383,7 @@ class Truth:
         if service.is_job:
             return RECOVERY + service.run_seconds + (service.every if self.acts(("restore",)) else 0)
         # The results that a restore has lost can make an outage look like a partial failure, which ends later.
-        spans = 3 * max(service.every, service.page_after or 30) if self.acts(("restore",)) else 0
+        spans = SPANS * span_seconds(service) if self.acts(("restore",)) else 0
         timeouts = 0 if is_watched and not self._has_hung(service) else 2 * service.within
         return (min(service.every, 60) if is_watched else service.every) + timeouts + RECOVERY + spans
 
@@ -400,6 +427,11 @@ class Truth:
     def acts_on(self, service: Service, kind: str, since: float = -inf, until: float = inf) -> list[Act]:
         """Return the acts of a kind that may apply to a service."""
         return [act for act in self.acts((kind,), since, until) if service.name in act.services | act.others]
+
+    def acknowledgements(self, service: Service, since: float, until: float) -> list[Act]:
+        """Return those that may still hold at ``until``. One ends when the outage spreads beyond a mute."""
+        spreads = [act.end for act in self.mutes(service) if act.is_outgrown and act.end <= until]
+        return self.acts_on(service, "acknowledge", max([since, *spreads]), until)
 
     def edits(self, service: Service, kind: str, since: float = -inf, until: float = inf) -> list[Act]:
         """Return the reloads that did this to a service."""
@@ -484,7 +516,7 @@ class Truth:
                 )
                 for destination in self.own_destinations(service)
             )
-            for act in self.acts(("acknowledge",), outage.at, by)
+            for act in self.acknowledgements(service, outage.at, by)
         )
 
     # --- Destinations ---

@@ -65,7 +65,7 @@ def _probes(record: Record) -> dict[tuple[str, ...], list[News]]:
     probes = {}
     for hit in record.hits:
         if hit.location and hit.service not in BYSTANDERS:
-            check = hit.service + "/extra" * hit.is_extra_check
+            check = f"{hit.service} {hit.target}".strip()
             probes.setdefault((check, "from", hit.location), []).append(News(hit.at, "a request"))
     return probes
 

@@ -13,6 +13,11 @@ RETRY_AFTER_SECONDS = 20
 STOPPED_SHARE = 0.4
 EPOCH = 1_795_424_400.0
 """A Monday at 09:00 UTC."""
+UNOWNED = "nobody"
+"""The team of a service that no route names."""
+FIRST_TARGET, EXTRA_CHECK = "", "extra"
+"""A *target* is one check at one address. The first fails in each outage of its service."""
+HTTP_PORT = 80
 
 
 @dataclass(frozen=True)
@@ -22,6 +27,9 @@ class Service:
     None is the default of ``page_after``, ``retries`` and ``quorum``, and turns ``remind`` off.
     A job with ``run_seconds`` reports its starts.
     ``healthy_every`` is the interval of a further check, which never fails and whose requests are not recorded.
+    A service without an extra check may have several ``addresses``. They differ in their port. If it
+    ``has_zones``, the first is in ``az1``, the second in ``az2``, and so on.
+    A job that ``gives_up`` does not repeat a ping that the engine has not taken.
     """
 
     name: str
@@ -40,6 +48,21 @@ class Service:
     run_seconds: int = 0
     has_run_ids: bool = False
     healthy_every: int | None = None
+    addresses: int = 1
+    has_zones: bool = False
+    gives_up: bool = False
+
+    @property
+    def targets(self) -> tuple[str, ...]:
+        """The names of its targets. A further address is named by its port, such as ``:81``."""
+        if self.has_extra_check:
+            return FIRST_TARGET, EXTRA_CHECK
+        return FIRST_TARGET, *(f":{HTTP_PORT + number}" for number in range(1, self.addresses))
+
+    @property
+    def hosts_and_ports(self) -> list[str]:
+        """Its addresses, as the configuration and a silence write them."""
+        return [f"{self.address}:{HTTP_PORT + number}" for number in range(self.addresses)]
 
     @property
     def retry_limit(self) -> int | None:
@@ -57,6 +80,7 @@ class Destination:
     """An address that hears of the services of its ``team``: ``all``, or None if only fallback or escalation leads here.
 
     ``group_seconds`` is a setting of fivenines for a chat. ``group_interval`` is Alertmanager's own.
+    It ``takes_unrouted`` pages if the manual says that a page which matches no route comes here.
     """
 
     name: str
@@ -66,6 +90,7 @@ class Destination:
     fallback: str | None = None
     group_seconds: int = 0
     group_interval: int = 30
+    takes_unrouted: bool = False
 
     @property
     def is_pager(self) -> bool:
@@ -73,7 +98,9 @@ class Destination:
         return self.kind in PAGERS
 
     def serves(self, service: Service) -> bool:
-        """Return whether the service is routed here."""
+        """Return whether the service's pages come here."""
+        if service.team == UNOWNED:
+            return self.takes_unrouted
         return self.team in ("all", service.team)
 
 
@@ -95,6 +122,10 @@ class Event:
 
     A maintenance window is added ``notice`` seconds before it starts. If it has a ``repeat``, its first occurrence was
     ``days_ago``, at the same local time. A window or a silence that ``covers_team`` names the subject's whole team.
+    With ``only``, it names just the ``check``, the ``address`` or the ``zone`` of the subject's first target.
+
+    An outage may spare the extra check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
+    planned probes: ``one_in`` has that number for each location.
     """
 
     at: float
@@ -111,17 +142,29 @@ class Event:
     days_ago: int = 0
     is_excluded: bool = False
     covers_team: bool = False
+    only: str = ""
+    spared_addresses: int = 0
+    one_in: tuple[int, ...] = ()
 
     @property
     def end(self) -> float:
         """The time at which it is over."""
         return self.at + self.seconds
 
+    def failing_targets(self, service: Service) -> tuple[str, ...]:
+        """Return the targets that fail in this outage of a service."""
+        if self.spares_extra_check:
+            return (FIRST_TARGET,)
+        return service.targets[: len(service.targets) - self.spared_addresses]
+
     def __str__(self) -> str:
         text = STORY[self.kind].format(
             self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location
         )
         text += ", but not its extra check" if self.spares_extra_check else ""
+        text += f", but not at {self.spared_addresses} of its addresses" if self.spared_addresses else ""
+        text += f": by location, one in {self.one_in}" if self.one_in else ""
+        text += f", but only its first {self.only}" if self.only else ""
         text += ", with the rest of its team" if self.covers_team else ""
         text += f", added {self.notice:g} s before" if self.notice else ""
         text += f", if a {self.repeat} series that began {self.days_ago} days ago has one today" if self.repeat else ""
@@ -133,6 +176,7 @@ STORY = {
     "error": "{} fails for {}",
     "hang": "{} hangs for {}",
     "last_gasp": "{} answers once more and then hangs, for {}",
+    "flaky": "{} fails some of its planned probes for {}",
     "stuck": "a run of {} starts, and takes {}",
     "busy": "{} answers 503 with Retry-After for {}",
     "cut": "{3} cannot reach {0} for {1}",
@@ -162,7 +206,7 @@ STORY = {
     "clock": "the clock is set back by {1}",
     "clock_ahead": "the clock is set forward by {1}",
 }
-OUTAGES = ("error", "hang", "last_gasp", "busy")
+OUTAGES = ("error", "hang", "last_gasp", "busy", "flaky")
 ABSENCES = ("503", "429", "404", "stall")
 """The ways in which a destination takes no messages."""
 CONDITIONS = (*OUTAGES, *ABSENCES, "cut", "stuck")
@@ -196,15 +240,26 @@ class World:
     time_zone: str = "UTC"
     epoch: float = EPOCH
 
+    def service(self, name: str) -> Service:
+        """Return a service."""
+        return next(service for service in self.services if service.name == name)
+
+    def quorum(self, service: Service) -> int:
+        """Return how many locations must see a service fail while all of them report."""
+        return service.quorum or self.locations // 2 + 1
+
     def team(self, name: str | None) -> Team | None:
         """Return an entry of ``teams``."""
         return next((team for team in self.teams if team.name == name), None)
 
     def escalations(self, service: Service) -> dict[str, int]:
-        """Return the destinations to which a service's page is escalated, each with its wait."""
+        """Return the further destinations to which a service's page is escalated, each with its wait."""
         steps = team.escalate if (team := self.team(service.team)) else ()
         waits = {each.name: seconds for seconds, to in steps for each in self.destinations if each.team == to}
-        return waits | ({"manager": self.escalation} if self.escalation else {})
+        if self.escalation:
+            waits["manager"] = self.escalation
+        paged_already = {each.name for each in self.destinations if each.serves(service)}
+        return {name: seconds for name, seconds in waits.items() if name not in paged_already}
 
     def happenings(self, kinds: tuple[str, ...], subject: str) -> list[Event]:
         """Return the events of these kinds that happen to a service or a destination."""
@@ -251,7 +306,7 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
         services[service.name] |= {"team": service.team} if service.team in teams else {}
     for destination in world.destinations:
         settings = _address_settings(destination, folder)
-        served = [service.name for service in configured if destination.serves(service)]
+        served = [each.name for each in configured if each.team != UNOWNED and destination.serves(each)]
         if destination.team in teams:
             teams[destination.team]["notify"].append({destination.kind: settings | {"name": destination.name}})
         elif world.is_shorthand and destination.team:
@@ -264,9 +319,20 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
         cfa["escalations"] = [{"after_seconds": world.escalation, "to": ["manager"]}]
     zones = [f"az{number + 1}" for number in range(world.locations)]
     path = folder / "fivenines.yaml"
-    content = {"services": services, "canary": {"zones": zones, "hosts_per_zone": 1}, "cfa": cfa}
+    canary = {"zones": zones, "hosts_per_zone": 1, "path_hops": _zones_of_addresses(configured, zones)}
+    content = {"services": services, "canary": canary, "cfa": cfa}
     path.write_text(json.dumps(content | ({"teams": teams, "time_zone": world.time_zone} if teams else {})))
     return path
+
+
+def _zones_of_addresses(services: list[Service], zones: list[str]) -> list[dict]:
+    """Return ``path_hops`` that put the addresses of services into zones."""
+    return [
+        {"address": address, "router": f"{service.name}_in_{zone}", "zone": zone}
+        for service in services
+        if service.has_zones
+        for address, zone in zip(service.hosts_and_ports, zones, strict=True)
+    ]
 
 
 def _team_settings(team: Team) -> dict:
@@ -284,7 +350,8 @@ def _service_settings(service: Service, revision: int) -> dict:
     url = f"http://{service.address}/{service.name}"
     options = {} if service.retries is None else {"retries": service.retries}
     options |= {"headers": {"X-Revision": str(revision)}} if revision else {}
-    urls = [url, f"{url}/extra"] if service.has_extra_check else [url]
+    options |= {"addresses": service.hosts_and_ports} if service.addresses > 1 else {}
+    urls = [url, f"{url}/{EXTRA_CHECK}"] if service.has_extra_check else [url]
     checks = [{"post" if service.writes else "get": each} | options for each in urls]
     checks += [{"get": f"{url}/healthy", "every": f"{service.healthy_every}s"}] if service.healthy_every else []
     settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}

@@ -130,7 +130,7 @@ class OutageRule(msgspec.Struct, array_like=True):
 
     def _partial_failure_since(self, votes: ServiceVotes, target: Target, at: float, now: float) -> float | None:
         """Return when a partial failure began, if a quorum of the locations see one at ``at``."""
-        span_seconds = _span_seconds(votes, now)
+        span_seconds = votes.span_seconds(now)
         starts = []
         for location, results in self.recent_results.items():
             # The quorum is one of the living locations, so the last failures of a dead one cannot help to reach it.
@@ -150,7 +150,7 @@ class OutageRule(msgspec.Struct, array_like=True):
             votes.sample(alert, votes.recent_failures)
         alert.partial_at = failure.example.at
         # A few good results in a row are normal during a partial failure, so its recovery must last longer.
-        partial_recovery_seconds = max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * _span_seconds(votes, now))
+        partial_recovery_seconds = max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * votes.span_seconds(now))
         alert.recovery_seconds = max(alert.recovery_seconds, partial_recovery_seconds)
         alert.record_failing(since, failure.example.at)
         votes.add_target(alert, failure.target)
@@ -183,7 +183,7 @@ class OutageRule(msgspec.Struct, array_like=True):
     def _forget_old_results(self, votes: ServiceVotes, now: float) -> None:
         # A probe that times out is reported late, and is then compared with the results from before its start.
         timeout = max((votes.results.timing(key.check).timeout_seconds for key in votes.suspects), default=0.0)
-        oldest = now - SPANS * _span_seconds(votes, now) - timeout
+        oldest = now - SPANS * votes.span_seconds(now) - timeout
         for location, results in list(self.recent_results.items()):
             results.forget_before(oldest)
             if not results.has_failures:
@@ -192,7 +192,7 @@ class OutageRule(msgspec.Struct, array_like=True):
     def _end_if_over(self, votes: ServiceVotes, alert: Alert, now: float) -> list[Alert]:
         targets = votes.targets(alert.targets)
         unrecovered = [key for key, target in targets.items() if not target.has_recovered(alert.recovery_seconds, now)]
-        is_partial_now = now - alert.partial_at < SPANS * _span_seconds(votes, now)
+        is_partial_now = now - alert.partial_at < SPANS * votes.span_seconds(now)
         alert.is_failing = is_partial_now or any(target.is_down for target in targets.values())
         if alert.is_failing:
             if alert.has_fired:
@@ -252,12 +252,6 @@ def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> None:
             outage.note = f"this outage was short, so the next one pages only after {next_page_after:g} s"
 
 
-def _span_seconds(votes: ServiceVotes, now: float) -> float:
-    """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
-    interval = min((check.interval_seconds for check in votes.service.checks.values()), default=1.0)
-    return max(1.0, votes.page_after(now), interval)
-
-
 def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:
     """Return whether a run of failures is too long to be a part of a partial failure."""
     start, end = run
@@ -265,4 +259,4 @@ def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:
 
 
 def _long_seconds(votes: ServiceVotes, now: float) -> float:
-    return max(RECOVERY_SECONDS, _span_seconds(votes, now))
+    return max(RECOVERY_SECONDS, votes.span_seconds(now))

@@ -17,6 +17,7 @@ from cfa.config.policy import BACKFILL_SECONDS
 from cfa.detectors.checks.alert import Alert, AlertKind, Failure, TargetKey
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.history import OutageHistory
+from cfa.detectors.checks.rates import SPANS
 from cfa.detectors.checks.results import UNLISTED_CHECK, CheckResults, FailureEffect, ServiceResults
 from cfa.detectors.checks.target import Target, locations_needed
 from cfa.detectors.checks.vote import GRACE_SECONDS
@@ -29,6 +30,9 @@ from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
 
 KEPT_RECENT_FAILURES = 32
+"""So many of a service's latest failures are always kept."""
+MAX_RECENT_FAILURES = 512
+"""The limit for those together with the earlier ones that a partial failure may still have to count."""
 MAX_SAMPLE_SECONDS = 300.0
 """The most downtime that one failed probe stands for, unless all of the service's checks run less often than this.
 
@@ -103,14 +107,30 @@ class ServiceVotes:
         seconds, _reason = page_after(self.service, had_short_outage=self.history.had_short_outage(at))
         return seconds
 
+    def span_seconds(self, at: float) -> float:
+        """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
+        interval = min((check.interval_seconds for check in self.service.checks.values()), default=1.0)
+        return max(1.0, self.page_after(at), interval)
+
     def record_failure(self, subject: Subject, failure: Failure) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""
         probe = failure.example
         effect = self.results.record_failure(subject, probe.host, probe.at, self.environment.attendance.is_host_living)
         self.results.record_duration(subject.check, failure.seconds)
         self.suspects |= self.targets([failure.target])
-        self.recent_failures = [*self.recent_failures, failure][-KEPT_RECENT_FAILURES:]
+        self._remember(failure)
         return effect
+
+    def _remember(self, failure: Failure) -> None:
+        """Add a failure to ``recent_failures``, and drop those that no alert will need."""
+        failures = [*self.recent_failures, failure]
+        earlier = failures[:-KEPT_RECENT_FAILURES]
+        latest = failures[-KEPT_RECENT_FAILURES:]
+        # A partial failure is recognised only after three spans. Its planned probes of that time are its downtime.
+        at = failure.example.at
+        partial_since = at - SPANS * self.span_seconds(at)
+        still_needed = [each for each in earlier if each.is_planned and each.example.at >= partial_since]
+        self.recent_failures = [*still_needed, *latest][-MAX_RECENT_FAILURES:]
 
     def count(self, key: TargetKey, now: float) -> Target:
         """Count the votes on a suspect target, and return it."""
