@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.evidence import unproven_recovery
-from tests.worlds.failures import SPANS, span_seconds
+from tests.worlds.failures import SPANS, is_chronic, span_seconds
 from tests.worlds.messages import Message
 from tests.worlds.truth import HOLD, RETURN, SLACK, Belief, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RELOADS, Destination, Event, Service
@@ -13,6 +13,7 @@ ALERT_LIFETIME = 240.0
 """Alertmanager drops an alert that it is not sent again for this long."""
 PARTIAL_RECOVERY = 60.0
 """A partial failure ends after this time without a failure, and at least three spans."""
+CHRONIC_RECOVERY = 3600.0
 
 
 def wrong_all_clears(truth: Truth, destination: Destination) -> Iterator[Violation]:
@@ -138,6 +139,8 @@ def _partial_failure_not_held(truth: Truth, destination: Destination, belief: Be
     last_failures = {hit.location: hit.at for hit in truth.hits(service) if hit.answer != "ok" and hit.at < ending.at}
     failed_at = sorted(last_failures.values())[-truth.world.quorum(service)]
     healthy_seconds = max(PARTIAL_RECOVERY, SPANS * span_seconds(service))
+    if is_chronic(service, latest[0]):
+        healthy_seconds = CHRONIC_RECOVERY
     is_held = ending.at >= failed_at + healthy_seconds - Allowance.ROUNDING.seconds
     text = f"{destination.name} is told that {service.name} is back, {ending.at - failed_at:.0f} s after a failure"
     return truth.check(is_held, Violation(ending.at, "partial_failure_held", text, service.name, destination.name))
@@ -148,8 +151,8 @@ def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -
     service, first = truth.services[belief.service], belief.first
     services = _services_in_alert(truth, destination, belief) if destination.is_pager else [service]
     services = [each for each in services if truth.may_concern(destination, each, belief.until)]
-    is_chronic = "chronic" in first.incident and any(map(truth.may_be_intermittent, services))
-    if truth.allows(Allowance.INTERMITTENT, is_chronic):
+    seems_chronic = "chronic" in first.incident and any(map(truth.may_be_intermittent, services))
+    if truth.allows(Allowance.INTERMITTENT, seems_chronic):
         return []
     over_at = _over_at(truth, destination, belief, services)
     merging = 0.0 if destination.is_pager else Allowance.MERGED_RECOVERIES.seconds

@@ -12,6 +12,7 @@ RULES = (
     *("paged", "paged_once_seen", "paged_after_silence", "paged_after_maintenance", "paged_after_restore"),
     *("paged_after_resolve", "stays_down"),
     *("escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
+    *("broken_destination", "needless_broken"),
     # Tickets.
     *("ticket", "learned_late", "monitoring_down", "needless_ticket", "ticket_out_of_hours"),
     # All-clears.
@@ -27,7 +28,7 @@ RULES = (
     *("request_rate", "retries", "retry_after", "planned_probe", "first_probe", "outdated_probe"),
     # Downtime.
     *("missing_downtime", "false_downtime", "excluded_downtime", "downtime_sum", "uptime", "watched_time"),
-    "sampled_downtime",
+    *("sampled_downtime", "verdict"),
 )
 """Every rule of the oracle, apart from ``no_exception``, which every world tests."""
 

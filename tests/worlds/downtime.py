@@ -22,10 +22,11 @@ from tests.worlds.truth import (
     Truth,
     Violation,
 )
-from tests.worlds.world import CLOCK_STEPS, OUTAGES, RELOADS, Event, Service
+from tests.worlds.world import CLOCK_STEPS, OBJECTIVE, OUTAGES, RELOADS, Event, Service
 
 ALWAYS = [(0.0, inf)]
 MAX_VOUCHED_SECONDS = 300.0
+MIN_WATCHED_SHARE = 0.9
 ROUNDING = Allowance.ROUNDING.seconds
 
 
@@ -106,10 +107,21 @@ def _wrong_figures(truth: Truth, service: Service, downtime: Downtime) -> Iterat
     if downtime.seconds:
         text = f"has an uptime of {downtime.uptime}, with {downtime.seconds:g} s down of {watched:g} s"
         yield from check(abs(downtime.uptime - (1 - downtime.seconds / watched)) < 1e-6, "uptime", text)
+    if downtime.verdict:
+        text = f'is judged "{downtime.verdict}", with {downtime.seconds:g} s down of {downtime.period_seconds:g} s'
+        yield from check(downtime.verdict == _verdict(downtime), "verdict", text)
     if not truth.acts(("restore", *CLOCK_STEPS)) and not any(truth.edits(service, kind) for kind in ("add", "remove")):
         least, most = _watched_seconds(truth, service)
         text = f"was watched for {least:.0f} to {most:.0f} s, not {watched:g} s"
         yield from check(least <= watched <= most, "watched_time", text)
+
+
+def _verdict(downtime: Downtime) -> str:
+    """Return the manual's verdict: missed above the period's budget, and otherwise met if enough was watched."""
+    budget_seconds = round((1 - OBJECTIVE) * downtime.period_seconds, 6)
+    if downtime.seconds > budget_seconds:
+        return "missed"
+    return "met" if downtime.watched_seconds >= MIN_WATCHED_SHARE * downtime.period_seconds else "not_enough_watched"
 
 
 def _watched_seconds(truth: Truth, service: Service) -> tuple[float, float]:

@@ -26,6 +26,7 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.ping import Ping
 from tests.worlds.processes import Process
 from tests.worlds.record import Downtime
+from tests.worlds.world import OBJECTIVE
 
 IDLE_TASKS = ("mitigator", "fire-drills", "weekly-report", "retention")
 """No world gives them work, and their polling would take a third of its time."""
@@ -143,8 +144,15 @@ class EngineProcess(Process):
         book = uptime.book()
         timeline, period = book.timeline(service), (book.record.since, book.at)
         stretches = [(start - epoch, end - epoch, share) for start, end, share in timeline.stretches(*period)]
-        figures = timeline.uptime(*period, 0.999)
-        return Downtime(figures.downtime_seconds or 0.0, stretches, figures.watched_seconds, figures.uptime)
+        figures = timeline.uptime(*period, OBJECTIVE)
+        return Downtime(
+            figures.downtime_seconds or 0.0,
+            stretches,
+            figures.watched_seconds,
+            figures.uptime,
+            period_seconds=book.at - book.record.since,
+            verdict=figures.uptime_verdict,
+        )
 
     async def incident(self, name: str) -> dict | None:
         """Return an incident as the console gets it."""

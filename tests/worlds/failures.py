@@ -9,6 +9,8 @@ from tests.worlds.world import Event, Service
 
 WINDOW_SECONDS = 600.0
 SPANS, MIN_PARTIAL_FAILURES, MIN_PARTIAL_RATIO = 3, 4, 0.05
+MAX_CHRONIC_FAILURES = 5
+"""If about a tenth of the probes fail, so many failures are enough for the statistical test."""
 
 
 class Failures:
@@ -60,9 +62,16 @@ def span_seconds(service: Service) -> float:
     return max(service.every, service.page_after or 30)
 
 
-def seconds_to_partial_failure(service: Service, flaky: Event) -> float:
-    """Return the time in which each location sees enough of a flaky service's failures, with one in each span."""
+def is_chronic(service: Service, outage: Event) -> bool:
+    """Return whether an outage's failures are too rare for a partial failure, which has one in each span."""
+    return outage.kind == "flaky" and min(outage.one_in) * service.every > 2 * span_seconds(service)
+
+
+def seconds_to_page_when_flaky(service: Service, flaky: Event) -> float:
+    """Return the time in which each location sees enough of a flaky service's failures."""
     gap = max(flaky.one_in) * service.every
+    if is_chronic(service, flaky):
+        return MAX_CHRONIC_FAILURES * gap
     return gap + max((MIN_PARTIAL_FAILURES - 1) * gap, (SPANS - 1) * span_seconds(service) + gap)
 
 

@@ -82,7 +82,7 @@ def _undelivered(rng: Random, world: World, at: float) -> World:
     world, destination = _with_fallback(rng, world)
     service = world.services[0]
     outage = lasting_outage(rng, service, at, rng.choice([60, 130]))
-    absence = Event(at - 2, rng.choice(ABSENCES), destination.name, seconds_to_page(service) + rng.choice([40, 90]))
+    absence = Event(at - 2, rng.choice(ABSENCES), destination.name, seconds_to_page(service) + rng.choice([40, 115]))
     if rng.random() < 0.25:
         absence = replace(absence, kind="503", seconds=seconds_to_page(service) - 2 * service.within + 3)
     return with_events(world, outage, absence)

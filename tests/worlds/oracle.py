@@ -18,6 +18,7 @@ from typing import NamedTuple
 from tests.worlds.all_clears import wrong_all_clears
 from tests.worlds.allowances import Allowance
 from tests.worlds.blips import missing_pages_for_blips
+from tests.worlds.broken_destinations import wrong_news_of_broken_destinations
 from tests.worlds.downtime import wrong_downtime
 from tests.worlds.hours import ticket_out_of_hours
 from tests.worlds.known_failures import with_known_failure
@@ -56,6 +57,7 @@ def examine(record: Record) -> Verdict:
     violations += missing_messages(truth)
     violations += missing_pages_for_blips(truth)
     violations += missing_tickets(truth)
+    violations += wrong_news_of_broken_destinations(truth)
     violations += wrong_probes(truth)
     violations += wrong_downtime(truth)
     for destination in record.world.destinations:

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from random import Random
 
-from tests.worlds.failures import seconds_to_partial_failure
+from tests.worlds.failures import seconds_to_page_when_flaky
 from tests.worlds.small_worlds import Plot, lasting_outage, mute_for, seconds_to_page, with_events, with_service
 from tests.worlds.world import KINDS, UNOWNED, Destination, Event, Service, World
 
@@ -12,7 +12,7 @@ def _flaky_outage(rng: Random, world: World, service: Service, at: float, second
     """Return a steady share of failures. Each location has its own share, with a failure in every span."""
     one_in = rng.sample([2, 3, 4], world.locations)
     flaky = Event(at, "flaky", service.name, one_in=tuple(one_in))
-    return replace(flaky, seconds=seconds_to_partial_failure(service, flaky) + seconds_after_page)
+    return replace(flaky, seconds=seconds_to_page_when_flaky(service, flaky) + seconds_after_page)
 
 
 def _flaky(rng: Random, world: World, at: float) -> World:
@@ -28,6 +28,14 @@ def _flaky(rng: Random, world: World, at: float) -> World:
             events += mute_for(rng, service, at - 5, flaky.seconds)
             events[0] = replace(flaky, seconds=2 * flaky.seconds)
     return replace(with_events(with_service(world, service), *events), seconds=round(events[0].end) + 140)
+
+
+def _chronic(rng: Random, world: World, at: float) -> World:
+    """About a tenth of a service's probes fail, which is too rare for a partial failure."""
+    service = replace(world.services[0], every=2, within=2, page_after=3)
+    world = replace(with_service(world, service), locations=rng.choice([1, 1, 2]))
+    flaky = Event(at, "flaky", service.name, rng.choice([160, 240]), one_in=(10, 8)[: world.locations])
+    return replace(with_events(world, flaky), seconds=round(flaky.end) + 140)
 
 
 def _flaky_return(rng: Random, world: World, at: float) -> World:
@@ -111,6 +119,7 @@ def _unrouted(rng: Random, world: World, at: float) -> World:
 
 PARTIAL_PLOTS: dict[Plot, float] = {
     _flaky: 3,
+    _chronic: 1,
     _flaky_return: 1,
     _some_addresses: 2.5,
     _narrow_mute: 4,

@@ -78,6 +78,9 @@ class Downtime(NamedTuple):
     stretches: list[tuple[float, float, float]]
     watched_seconds: float | None = None
     uptime: float | None = None
+    period_seconds: float = 0.0
+    verdict: str | None = None
+    """How the whole period compares with ``OBJECTIVE``."""
 
 
 @dataclass

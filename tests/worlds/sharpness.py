@@ -47,6 +47,7 @@ def damages(record: Record) -> Iterator[tuple[str, Record]]:
             halves = [(start, (start + end) / 2, share) for start, end, share in downtime.stretches]
             # The other figures agree with it, or the oracle would only have to add.
             halved = downtime._replace(seconds=downtime.seconds / 2, stretches=halves, uptime=(1 + downtime.uptime) / 2)
+            halved = halved._replace(verdict=None)
             yield "downtime halved", replace(record, downtime=record.downtime | {name: halved})
 
 

@@ -7,7 +7,7 @@ from math import inf
 from typing import NamedTuple
 
 from tests.worlds.allowances import Allowance
-from tests.worlds.failures import SPANS, Failures, seconds_to_partial_failure, span_seconds
+from tests.worlds.failures import SPANS, Failures, seconds_to_page_when_flaky, span_seconds
 from tests.worlds.messages import NOBODY, Message, read_messages
 from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
@@ -38,6 +38,8 @@ STAYS_DOWN = 120.0
 """A return pages after this time."""
 HOLD = 600.0
 """A return ends after this time without a failure."""
+SHORT_OUTAGE = 120.0
+"""Ten minutes after an outage that was shorter than this, the default wait for a page becomes longer."""
 RESPONSE_TIMEOUT = 30.0
 """The time for which fivenines waits for a destination's response."""
 JOB_EXCUSED_AFTER = 15.0
@@ -175,7 +177,7 @@ class Truth:
         if service.is_job:
             return self._job_page_due(service, since, more_seconds)
         if flaky := self._flaky_at(service, since):
-            return self.after(since, seconds_to_partial_failure(service, flaky) + more_seconds)
+            return self.after(since, seconds_to_page_when_flaky(service, flaky) + more_seconds)
         probing = service.every * (1 if service.retries != 0 else 2) + 2 * service.within
         seconds = self._longest_wait(service, since) + probing + self._retry_after(service)
         return self._after_time_away(since, seconds + more_seconds)
@@ -315,12 +317,23 @@ class Truth:
         latest = self.outages(service, self.decided_from(page))[-1:]
         since = self.began_at(service, latest[0], is_held=True) if latest else 0.0
         waits = (service.page_after,) if service.page_after else (3, 30)
+        if not service.page_after and self._surely_had_short_outage(service, since):
+            waits = (30,)
         if any(min(outage.end, at) - outage.at >= waits[0] for outage in outages if outage.at >= since):
             return True
         failures = self._failures(service, at)
         is_chronic = "intermittent" in page.text and failures.may_be_chronic(self.world.locations)
         is_met = is_chronic or failures.have_added_up(waits[0], since) or any(map(failures.may_be_partial, waits))
         return len(outages) + bool(cuts) > 1 and is_met
+
+    def _surely_had_short_outage(self, service: Service, at: float) -> bool:
+        """Return whether a service's only outage before ``at`` paged, lasted under two minutes, and is ten minutes old."""
+        earlier = self.outages(service, at)
+        if len(earlier) != 1 or earlier[0].kind != "error" or self.acts(("restore", *CLOCK_STEPS, *CANARY_ABSENCES)):
+            return False
+        has_paged = self.page_due(service, earlier[0].at) < earlier[0].end
+        over_at = self.recovered_by(service, earlier[0], is_held=False)
+        return has_paged and over_at - earlier[0].at < SHORT_OUTAGE and over_at + HOLD < at
 
     def _job_may_have_failed(self, job: Service, until: float) -> bool:
         """Return whether a run has failed or got stuck by then, or a run that had no excuse was missed."""

@@ -18,6 +18,8 @@ UNOWNED = "nobody"
 FIRST_TARGET, EXTRA_CHECK = "", "extra"
 """A *target* is one check at one address. The first fails in each outage of its service."""
 HTTP_PORT = 80
+OBJECTIVE = 0.8
+"""The uptime by which a world's record is judged. It is low, so that a few minutes with an outage may meet it."""
 
 
 @dataclass(frozen=True)
