@@ -3,6 +3,11 @@
 from tests.worlds.planted import Fault
 
 FAULTS = {
+    "a_dead_canary_does_not_block_a_quorum": Fault(
+        "cfa.detectors.checks.target:locations_needed",
+        "min(quorum, voters)",
+        "quorum",
+    ),
     "a_silent_location_still_votes": Fault(
         "cfa.detectors.checks.target:Target.evaluate",
         "attendance.is_living(location) and ",
