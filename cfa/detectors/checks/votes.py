@@ -42,7 +42,7 @@ Otherwise one failure of a daily check would count as a day of downtime, althoug
 
 @dataclass(slots=True)
 class Environment:
-    """What the monitors of all services share: settings, and the record of which canaries are reporting."""
+    """The settings and the record of reporting canaries, shared by the monitors of all services."""
 
     false_pages_per_year: float
     """How often in a year the statistical test for chronic failures may raise a false alarm about one service."""
