@@ -338,6 +338,9 @@ async def test_a_scrub_of_ten_thousand_items_lets_requests_pass(make_region):
     rows = [Row(key_hash(pk), pk, b"s", 1, item_checksum(pk, b"s", body, 1), body) for pk in inside]
     for node in holders(region, group):
         node.items.install(group, [*stored(node, group), *rows], node.items.applied(group))
+    # All zones share this event loop. On a busy machine the set-up stalls it until their links and leases lapse.
+    await region.insist("k", "1")
+    await eventually(lambda: _have_applied_the_same(region, group))
     served, view = await _served_meanwhile(region, scrubbed(region, group))
     assert view.clean
     assert view.complete
@@ -347,6 +350,10 @@ async def test_a_scrub_of_ten_thousand_items_lets_requests_pass(make_region):
     served, view = await _served_meanwhile(region, scrubbed(region, group))
     assert view.repaired == 300
     assert served >= 10
+
+
+def _have_applied_the_same(region, group):
+    return len({node.items.applied(group) for node in holders(region, group)}) == 1
 
 
 async def _served_meanwhile(region, work):
