@@ -102,7 +102,7 @@ def _return_not_held(truth: Truth, destination: Destination, belief: Belief) -> 
         and each.until < first.at < truth.decided_from(each.ending) + RETURN - SLACK
         for each in truth.beliefs[destination.name]
     )
-    if destination.is_pager or not is_return or first.failing != {service.name} or service.is_job:
+    if destination.is_pager or not is_return or first.failing != {service.name}:
         return []
     if truth.acts(("restore", *CLOCK_STEPS)) or truth.acts_on(service, "resolve"):
         return []

@@ -72,6 +72,14 @@ def a_silenced_follower_holds_its_causes_alert(truth: Truth, violation: Violatio
     )
 
 
+def one_share_of_failures_pages_twice(truth: Truth, violation: Violation) -> bool:
+    """A steady share of failures pages as a chronic failure, and then again as a partial one."""
+    if violation.rule != "needless_repeated" or not truth.is_flaky(truth.services[violation.service]):
+        return False
+    pages = [each for each in truth.messages[violation.destination] if each.kind == "page" and each.at < violation.at]
+    return any("chronic" in page.incident for page in pages)
+
+
 KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
     each.__name__: each
     for each in (
@@ -81,6 +89,7 @@ KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
         one_cause_pages_twice_after_a_mute,
         a_clock_step_moves_a_jobs_deadline,
         a_silenced_follower_holds_its_causes_alert,
+        one_share_of_failures_pages_twice,
     )
 }
 

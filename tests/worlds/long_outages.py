@@ -112,19 +112,25 @@ def _queued(rng: Random, world: World, at: float) -> World:
 
 
 def _returning(rng: Random, world: World, at: float) -> World:
-    """A service returns after its all-clear and stays down, until that is escalated and reminded of."""
+    """A service returns after its all-clear and stays down, until that is escalated and reminded of.
+
+    It may have returned once before, for a short time.
+    """
     service = world.services[0]
     first = lasting_outage(rng, service, at, 10)
-    second = lasting_outage(
-        rng, service, first.end + seconds_to_page(service) + rng.uniform(25, 60), rng.choice([150, 230])
-    )
-    acknowledgement = [Event(first.end - 3, "acknowledge", service.name)] if rng.random() < 0.5 else []
-    return with_events(world, first, second, *acknowledgement)
+    gap = seconds_to_page(service) + rng.uniform(25, 60)
+    lasting = lasting_outage(rng, service, first.end + gap, rng.choice([150, 230]))
+    events = [Event(first.end - 3, "acknowledge", service.name)] if rng.random() < 0.5 else []
+    if rng.random() < 0.4:
+        short = lasting_outage(rng, service, lasting.at, 10)
+        events.append(short)
+        lasting = replace(lasting, at=short.end + gap)
+    return with_events(world, first, lasting, *events)
 
 
 def _held_open(rng: Random, world: World, at: float) -> World:
-    """A service returns once or twice for a short time, and then works for more than ten minutes."""
-    service = replace(world.services[0], every=30)
+    """A service or a job returns once or twice for a short time, and then works for more than ten minutes."""
+    service = replace(world.services[0], every=30, is_job=rng.random() < 0.3)
     events = [lasting_outage(rng, service, at, 10)]
     for gap in rng.choice([[70], [70], [200], [70, 60]]):
         events.append(lasting_outage(rng, service, events[-1].end + gap, 10))

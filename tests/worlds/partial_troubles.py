@@ -94,9 +94,6 @@ def _lost_pings(rng: Random, world: World, at: float) -> World:
         due_at = events[-1].end + job.every if has_stopped else due_at + 2 * job.every
     if has_stopped:
         events.append(Event(at, "hang", job.name, due_at - at))
-    else:
-        # A service stays in a small world only if something happens to it.
-        events.append(Event(at, "silence_tickets", job.name, 10))
     return with_events(with_service(world, job), *events)
 
 
@@ -110,6 +107,7 @@ def _unrouted(rng: Random, world: World, at: float) -> World:
     destinations.append(replace(manager, takes_unrouted=manager_has_route))
     managers_own = replace(world.services[2], team="blue" if manager_has_route else "red")
     first = lasting_outage(rng, unowned, at, 70)
+    # The other two have a blip, so that they and their routes stay in the world.
     later = [Event(first.end + 40 * number, "error", each.name, 1) for number, each in enumerate([owned, managers_own])]
     services = (unowned, owned, managers_own)
     return with_events(

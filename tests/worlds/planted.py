@@ -78,6 +78,16 @@ FAULTS = {
         "not concerns(escalation.services, incident, tracked.parts.get(service))",
         "False",
     ),
+    "a_second_return_wakes_no_pager": Fault(
+        "cfa.delivery.pager:_has_woken_for",
+        "told.woken_for != alert.returns",
+        "told.woken_for is None",
+    ),
+    "a_jobs_second_return_is_not_held": Fault(
+        "cfa.detectors.jobs.detector:JobDetector._follow",
+        "replace(with_details(incident, details), recovery=None)",
+        "with_details(incident, details)",
+    ),
 }
 
 
@@ -85,6 +95,8 @@ FAULTS = {
 def planted(fault: Fault) -> Iterator[None]:
     """Give the function its faulty code, in this process only. No file is changed."""
     function = pkgutil.resolve_name(fault.function)
+    if inspect.ismethod(function):  # a class method
+        function = function.__func__
     original, source = function.__code__, inspect.getsource(function)
     if (count := source.count(fault.right)) != 1:
         raise LookupError(f"{fault.function} has {fault.right!r} {count} times instead of once: update the fault")

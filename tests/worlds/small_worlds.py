@@ -61,9 +61,12 @@ def _installation(rng: Random, seed: int) -> World:
 
 
 def _without_idle_parts(world: World) -> World:
-    """Drop the services to which nothing happens, and the destinations that are left without one."""
+    """Drop the services to which nothing happens, and the destinations that are left without one.
+
+    The first service always stays, because the plot may be that it works all along.
+    """
     involved = {event.subject for event in world.events} | {service.needs for service in world.services}
-    for service in world.services:
+    for service in world.services[1:]:
         if service.name not in involved:
             world = world.without_service(service.name)
     teams = {service.team for service in world.services}
