@@ -124,10 +124,14 @@ class Routes:
             names = self._chosen_by_routes(names, incident, severity, part)
         destinations = list(dict.fromkeys(self.aliases[name] for name in names))
         # The news that a destination is broken cannot reach that destination.
-        if incident.is_about_delivery:
-            broken = self.aliases.get(incident.scope["destination"])
-            destinations = [name for name in destinations if name != broken]
-        return tuple(destinations)
+        broken = self._broken_destination(incident)
+        return tuple(name for name in destinations if name != broken)
+
+    def _broken_destination(self, incident: Incident) -> str | None:
+        """Return the destination that an incident reports as broken, or None if it is about something else."""
+        if not incident.is_about_delivery:
+            return None
+        return self.aliases.get(incident.scope["destination"])
 
     def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
         """Leave out the *idle* team destinations, those that no route names, unless a page would reach only the log."""
@@ -142,9 +146,13 @@ class Routes:
         if not self._routes:
             return names
         matching = [route for route in self._routes if _matches(route, incident, severity, part)]
-        if matching or severity == "ticket":
+        routed = {name for route in matching for name in route.to}
+        # If a team's only destination is broken, its route takes that news to nobody, and so counts as no route.
+        reaches_only_broken = {self.aliases[name] for name in routed} == {self._broken_destination(incident)}
+        has_route = bool(matching) and not reaches_only_broken
+        if has_route or severity == "ticket":
             # A ticket that matches no route goes only to the log.
-            chosen = {name for route in matching for name in route.to}
+            chosen = routed
         else:
             # A page without a route must not be lost, so it goes to everybody. Destinations that only escalations name
             # are left out, unless nobody else would get it.
