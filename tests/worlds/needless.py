@@ -110,7 +110,7 @@ class _Call:
         truth, service, message = self.truth, self.service, self.message
         if not truth.may_concern(self.destination, service, message.at):
             return "not_theirs"
-        if truth.is_surely_muted(service, self.decided_at, message.at):
+        if truth.is_surely_muted(service, self.decided_at, message.at) or self._was_muted_throughout():
             return "muted"
         if not truth.may_have_paged(service, message):
             return "blip"
@@ -133,6 +133,15 @@ class _Call:
     @property
     def _outage(self) -> Event:
         return self.outages[-1]
+
+    def _was_muted_throughout(self) -> bool:
+        """Return whether the only outage of a service with checks began and ended in one mute."""
+        truth, service = self.truth, self.service
+        if len(self.outages) != 1 or service.is_job or truth.world.happenings(("cut",), service.name):
+            return False
+        if truth.acts(("restore", *CLOCK_STEPS), until=self.message.at):
+            return False
+        return truth.is_surely_muted(service, self._outage.at, self._outage.end)
 
     def _may_have_started_over(self) -> bool:
         """Return whether a restore or an operator may have made fivenines take this outage for a new one."""

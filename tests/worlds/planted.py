@@ -88,6 +88,11 @@ FAULTS = {
         "replace(with_details(incident, details), recovery=None)",
         "with_details(incident, details)",
     ),
+    "a_service_is_back_just_before_its_window_ends": Fault(
+        "cfa.incidents.review:Review._unmute",
+        "self.evidence.is_failing(",
+        "self.evidence.is_watched(",
+    ),
 }
 
 
