@@ -42,6 +42,7 @@ class Routes:
     * With routes, it gets only those that a route sends to it.
     * A page that matches no route goes to all destinations that accept pages, so that it is not lost. A destination
       that only escalations name is left out, and gets the page when its escalation is due.
+    * The news that a destination is broken counts as matching no route if its routes page only that destination.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
     * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
       page that would otherwise reach nothing but the log.
@@ -147,8 +148,9 @@ class Routes:
             return names
         matching = [route for route in self._routes if _matches(route, incident, severity, part)]
         routed = {name for route in matching for name in route.to}
-        # If a team's only destination is broken, its route takes that news to nobody, and so counts as no route.
-        reaches_only_broken = {self.aliases[name] for name in routed} == {self._broken_destination(incident)}
+        # If the only destination that a team pages is broken, the team's route takes that news to nobody.
+        reached = {self.aliases[name] for name in names if name in routed and name != LOG_NAME}
+        reaches_only_broken = reached == {self._broken_destination(incident)}
         has_route = bool(matching) and not reaches_only_broken
         if has_route or severity == "ticket":
             # A ticket that matches no route goes only to the log.
