@@ -42,7 +42,7 @@ class Routes:
     * With routes, it gets only those that a route sends to it.
     * A page that matches no route goes to all destinations that accept pages, so that it is not lost. A destination
       that only escalations name is left out, and gets the page when its escalation is due.
-    * The news that a destination is broken counts as matching no route if its routes page only that destination.
+    * If the news that a destination is broken would page only that one, the others get it like a page without a route.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
     * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
       page that would otherwise reach nothing but the log.
@@ -123,16 +123,27 @@ class Routes:
         else:
             names = self._without_idle_teams(self.accepting(severity), severity)
             names = self._chosen_by_routes(names, incident, severity, part)
-        destinations = list(dict.fromkeys(self.aliases[name] for name in names))
-        # The news that a destination is broken cannot reach that destination.
-        broken = self._broken_destination(incident)
-        return tuple(name for name in destinations if name != broken)
+        destinations = self._without_aliases(names)
+        if incident.is_about_delivery:
+            broken = self.aliases.get(incident.scope["destination"])
+            return self._avoiding(broken, destinations, severity)
+        return destinations
 
-    def _broken_destination(self, incident: Incident) -> str | None:
-        """Return the destination that an incident reports as broken, or None if it is about something else."""
-        if not incident.is_about_delivery:
-            return None
-        return self.aliases.get(incident.scope["destination"])
+    def _without_aliases(self, names: list[str]) -> tuple[str, ...]:
+        """Return each destination once, under the first name of its address."""
+        return tuple(dict.fromkeys(self.aliases[name] for name in names))
+
+    def _avoiding(
+        self, broken: str | None, destinations: tuple[str, ...], severity: NotifiedSeverity
+    ) -> tuple[str, ...]:
+        """Return where the news goes that a destination is broken, which cannot reach that destination itself."""
+        pages_only_broken = severity == "page" and set(destinations) - {LOG_NAME} == {broken}
+        if not pages_only_broken:
+            return tuple(name for name in destinations if name != broken)
+        # The only team's only destination is broken. Somebody else must learn that its pages are not arriving.
+        others = [name for name in self.accepting("page") if self.aliases[name] != broken]
+        others = self._without_idle_teams(others, "page")
+        return self._without_aliases(self._for_page_without_route(others))
 
     def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
         """Leave out the *idle* team destinations, those that no route names, unless a page would reach only the log."""
@@ -147,20 +158,18 @@ class Routes:
         if not self._routes:
             return names
         matching = [route for route in self._routes if _matches(route, incident, severity, part)]
+        if not matching and severity == "page":
+            return self._for_page_without_route(names)
+        # A ticket that matches no route goes only to the log.
         routed = {name for route in matching for name in route.to}
-        # If the only destination that a team pages is broken, the team's route takes that news to nobody.
-        reached = {self.aliases[name] for name in names if name in routed and name != LOG_NAME}
-        reaches_only_broken = reached == {self._broken_destination(incident)}
-        has_route = bool(matching) and not reaches_only_broken
-        if has_route or severity == "ticket":
-            # A ticket that matches no route goes only to the log.
-            chosen = routed
-        else:
-            # A page without a route must not be lost, so it goes to everybody. Destinations that only escalations name
-            # are left out, unless nobody else would get it.
-            first_in_line = set(names) - self._only_for_escalations - {LOG_NAME}
-            chosen = first_in_line or set(names)
-        return [name for name in names if name in chosen or name == LOG_NAME]
+        return [name for name in names if name in routed or name == LOG_NAME]
+
+    def _for_page_without_route(self, names: list[str]) -> list[str]:
+        """Return all ``names`` except those that only escalations name, unless nobody else would get the page."""
+        first_in_line = set(names) - self._only_for_escalations - {LOG_NAME}
+        if not first_in_line:
+            return names
+        return [name for name in names if name in first_in_line or name == LOG_NAME]
 
     def ticket_hours(self, name: str, incident: Incident, part: AffectedService | None) -> list[str]:
         """Return the ``ticket_hours`` of each route that takes this ticket to a destination.

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.config.destinations import Destination, Route
+from cfa.config.destinations import Destination, Escalation, Route
 from cfa.delivery.routes import Routes
 from cfa.detectors.rules.failing_destinations import evaluate
 from cfa.incidents.notification import DeliveryBacklog
@@ -21,10 +21,29 @@ SEVERITIES = {"broken": ("page",), "tickets": ("ticket",), "colleague": ("page",
     ],
 )
 def test_a_route_that_pages_only_the_broken_destination_counts_as_none(routed, notified):
-    destinations = [
-        Destination(kind="webhook", name=name, url=f"http://{name}.example/", severities=severities)
-        for name, severities in SEVERITIES.items()
-    ]
+    destinations = [webhook(name, severities=severities) for name, severities in SEVERITIES.items()]
     routes = Routes.from_config(destinations, [Route(categories=("monitoring",), to=routed)])
+    assert notified_of_broken(routes) == notified
+
+
+@pytest.mark.parametrize("routes", [[], [Route(to=["broken"])]], ids=["no routes", "a route"])
+def test_a_team_without_services_is_notified_if_nobody_else_can_be(routes):
+    destinations = [webhook("broken"), webhook("idle", team="blue")]
+    assert notified_of_broken(Routes.from_config(destinations, routes)) == {"log", "idle"}
+
+
+@pytest.mark.parametrize(("others", "notified"), [(["manager"], "manager"), (["manager", "colleague"], "colleague")])
+def test_an_escalations_destination_is_notified_only_if_nobody_else_can_be(others, notified):
+    destinations = [webhook(name) for name in ["broken", *others]]
+    escalations = [Escalation(after_seconds=600, to=["manager"])]
+    routes = Routes.from_config(destinations, [Route(to=["broken"])], escalations)
+    assert notified_of_broken(routes) == {"log", notified}
+
+
+def webhook(name, **settings):
+    return Destination(kind="webhook", name=name, url=f"http://{name}.example/", **settings)
+
+
+def notified_of_broken(routes):
     events = evaluate({"broken": DeliveryBacklog(waits_since=1.0, error="HTTP 503")}, SEVERITIES, {}, [], 100.0)
-    assert set(routes.destinations_for(events[-1].incident, "page")) == notified
+    return set(routes.destinations_for(events[-1].incident, "page"))
