@@ -136,12 +136,9 @@ class _Call:
 
     def _was_muted_throughout(self) -> bool:
         """Return whether the only outage of a service with checks began and ended in one mute."""
-        truth, service = self.truth, self.service
-        if len(self.outages) != 1 or service.is_job or truth.world.happenings(("cut",), service.name):
+        if len(self.outages) != 1 or self.truth.acts(("restore", *CLOCK_STEPS), until=self.message.at):
             return False
-        if truth.acts(("restore", *CLOCK_STEPS), until=self.message.at):
-            return False
-        return truth.is_surely_muted(service, self._outage.at, self._outage.end)
+        return self.truth.is_muted_from_start(self.service, self._outage, self._outage.end)
 
     def _may_have_started_over(self) -> bool:
         """Return whether a restore or an operator may have made fivenines take this outage for a new one."""

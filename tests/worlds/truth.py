@@ -413,16 +413,17 @@ class Truth:
         is_first_page = len(earlier) == 1 and earlier[0].seconds + self.lateness() < (service.page_after or 3)
         if is_first_page and not service.is_job and not self.world.happenings(("cut",), service.name):
             return False
-        if len(earlier) == 1 and self._was_muted_throughout(service, earlier[0], outage):
-            return False
+        if len(earlier) == 1:
+            over_at = self.recovered_by(service, earlier[0], is_held=False)
+            if over_at < outage.at and self.is_muted_from_start(service, earlier[0], over_at):
+                return False
         return any(outage.at < self.recovered_by(service, each, is_held=True) + RETURN for each in earlier)
 
-    def _was_muted_throughout(self, service: Service, first: Event, following: Event) -> bool:
-        """Return whether a service's first outage was muted until it was known to be over, before the next began."""
+    def is_muted_from_start(self, service: Service, outage: Event, until: float) -> bool:
+        """Return whether one mute covers a failure of checks from its start. A job or a cut may fail at other times."""
         if service.is_job or self.world.happenings(("cut",), service.name):
             return False
-        over_at = self.recovered_by(service, first, is_held=False)
-        return over_at < following.at and self.is_surely_muted(service, first.at, over_at)
+        return self.is_surely_muted(service, outage.at, until)
 
     def began_at(self, service: Service, outage: Event, *, is_held: bool) -> float:
         """Return the start of the earliest outage that fivenines may take this one to continue."""
