@@ -6,6 +6,8 @@ PYTHON ?= $(shell for p in /usr/bin/python3 python3.13 python3.12 python3.11 pyt
 	if command -v $$p >/dev/null 2>&1 && $$p -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then echo $$p; break; fi; done)
 BIN := .venv/bin
 PYTEST := $(BIN)/python -m pytest -q
+# A test that hangs fails after ten minutes, with the stack of every thread. A simulated proof may rightly take longer.
+UNLESS_HUNG := -o faulthandler_timeout=600 -o faulthandler_exit_on_timeout=true
 NAME ?=
 SEEDS ?= 100
 SECONDS ?= 600
@@ -26,17 +28,17 @@ up: .venv/run.ok  ## start everything on this machine; Ctrl-C stops it
 
 # More workers than cores: nearly half of the tests' time is spent waiting for sockets, disks and processes.
 test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs only Python
-	@$(PYTEST) -n 4 --dist worksteal -m "not slow and not proof" $(ARGS)
+	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist worksteal -m "not slow and not proof" $(ARGS)
 
 SLOW ?= slow and not proof
 test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack
 
 test-peers: .venv/dev.ok
-	@$(PYTEST) -n 4 --dist worksteal -m "($(SLOW)) and not whole_stack" $(ARGS)
+	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist worksteal -m "($(SLOW)) and not whole_stack" $(ARGS)
 
 # The stack with the bundled store needs most of a core and its default ports, so its tests run alone.
 test-stack: .venv/dev.ok
-	@$(PYTEST) -m "($(SLOW)) and whole_stack" tests/end_to_end $(ARGS)
+	@$(PYTEST) $(UNLESS_HUNG) -m "($(SLOW)) and whole_stack" tests/end_to_end $(ARGS)
 
 wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed dependencies, and run its main commands
 	@.ci/wheel
