@@ -33,8 +33,9 @@ test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs
 SLOW ?= slow and not proof
 test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack
 
+# A file stays with one worker. Some have a fixture that takes minutes on fixed ports, which each worker would run in turn.
 test-peers: .venv/dev.ok
-	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist worksteal -m "($(SLOW)) and not whole_stack" $(ARGS)
+	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist loadfile -m "($(SLOW)) and not whole_stack" $(ARGS)
 
 # The stack with the bundled store needs most of a core and its default ports, so its tests run alone.
 test-stack: .venv/dev.ok
