@@ -18,6 +18,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.delivery.planning import Planner
+from cfa.standby import follower
 from cfa.standby.lease import Lease
 from cfa.state import replica_rows
 from cfa.state.database import Commit, Snapshot, StateStore
@@ -267,6 +268,9 @@ async def test_a_page_that_the_standby_has_not_copied_is_repeated_under_its_id_a
         first = await two.settled()
         standby = two.children["b" if first == "a" else "a"]
         standby.send_signal(signal.SIGSTOP)
+        # Its last request for changes must end first. Otherwise the page could wait for it in its socket.
+        await asyncio.sleep(2 * follower.WAIT_SECONDS)
+        await eventually(lambda: two.view(first), 30)
         collector.append(entry(1), entry(2, "trigger", "one"))
         await eventually(lambda: receiver.got, 30)
         await two.kill(first)
