@@ -14,7 +14,7 @@ import yaml
 from aiohttp import web
 
 from tests.collector.receivers import FakeReceiver
-from tests.promises.support import FIXTURES, environment_at
+from tests.promises.support import FIXTURES, environment_at, wait_until_stopped
 
 STATE, FACTS = FIXTURES / "bb358b5-state.tar.xz", FIXTURES / "bb358b5-state.json"
 """The state folder, and what the release last reported about it."""
@@ -140,4 +140,4 @@ async def first_release_stack(
             yield FirstReleaseStack(folder, process, session, at)
         finally:
             process.stdin.close()
-            await process.wait()
+            await wait_until_stopped(process)

@@ -21,7 +21,15 @@ import aiohttp
 from aiohttp import web
 
 from tests.ports import free_port
-from tests.promises.support import FIXTURES, TIMEOUT_SECONDS, environment_at, poll, reserved_ports, serving
+from tests.promises.support import (
+    FIXTURES,
+    TIMEOUT_SECONDS,
+    environment_at,
+    poll,
+    reserved_ports,
+    serving,
+    wait_until_stopped,
+)
 
 COMMAND = (sys.executable, "-m", "tests.promises.shifted_cli")
 TOKENS = {"collector": "collector_token", "cfa": "operator_token", "canary": "admin_token"}
@@ -109,12 +117,18 @@ class ServicesStack:
         return result
 
     async def wait_for_probes(self, service: str, after: float) -> None:
-        """Wait until the alarm engine has evaluated a probe of the service from after that time."""
+        """Wait until the alarm engine has evaluated a probe of the service from after that time, and knows its state."""
 
         async def probed() -> bool:
             return any((cell["last_at"] or 0) > after for cell in (await self.get(f"/v1/services/{service}"))["matrix"])
 
+        async def has_state() -> bool:
+            services = (await self.get("/v1/services"))["services"]
+            return any(row["name"] == service and row["state"] != "unknown" for row in services)
+
         await self.wait_for(f"probes of {service}", probed)
+        # The list of services is cached for a moment, so it may not show the first probe yet.
+        await self.wait_for(f"the state of {service}", has_state)
 
     async def wait_for_webhook(self, status: str, *, receiver: str = "webhook", **labels: str) -> str:
         """Wait for a webhook with this status and these labels, and return its incident's id."""
@@ -170,7 +184,7 @@ async def running(folder: Path, at: float, *arguments: str) -> AsyncIterator[Pro
     finally:
         with contextlib.suppress(ProcessLookupError):
             process.terminate()
-        await process.wait()
+        await wait_until_stopped(process)
 
 
 @contextlib.asynccontextmanager

@@ -54,6 +54,15 @@ async def poll(condition: Callable[[], Awaitable[Any]], seconds: float = TIMEOUT
     return result
 
 
+async def wait_until_stopped(process: asyncio.subprocess.Process) -> None:
+    """Wait for a process that was told to stop. If it does not, kill it and fail, so that its ports are free again."""
+    try:
+        await asyncio.wait_for(process.wait(), TIMEOUT_SECONDS)
+    except TimeoutError:
+        process.kill()
+        raise AssertionError(f"a process did not stop within {TIMEOUT_SECONDS:g} s of being told to") from None
+
+
 @contextlib.contextmanager
 def reserved_ports(module_file: str) -> Iterator[None]:
     """Wait until no parallel test process uses a module's fixed ports, and keep them out meanwhile."""

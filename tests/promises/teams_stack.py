@@ -62,6 +62,8 @@ async def _send_bulk_counters(stack: ServicesStack) -> None:
     token = (stack.folder / "state/secrets/collector_token").read_text(encoding="utf-8").strip()
     url = f"http://127.0.0.1:{PORTS['collector']}"
     series = Series(vantage=Vantage.SERVER, host="lb-1", zone="az1", operation=OperationClass.WRITE, table="orders")
+    # Until the first new probe, the status has the time at which the release stopped.
+    await stack.wait_for_probes("shop", stack.started_at)
     offset = (await stack.get("/v1/status"))["at"] - time.monotonic()
     async with CounterSender(
         url, host="lb-1", zone="az1", token=token, clock=lambda: time.monotonic() + offset

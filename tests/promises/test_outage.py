@@ -52,7 +52,7 @@ async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
     await ping(stack, "nightly", 0)
     paged = receivers(before["messages"], "trigger")
     await poll(lambda: asyncio.sleep(0, receivers(stack.site.messages, "resolve") >= paged))
-    await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + 1)
+    await stack.wait_for_probes("shop", stack.now() + 1)
 
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
@@ -60,7 +60,7 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     record = RECORDS[release]
     observations = Observations([record])
     async with reopen_outage(folder, release) as (stack, before):
-        settled_at = (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS
+        settled_at = stack.now() + SETTLE_SECONDS
         await stack.wait_for_probes("wiki", stack.started_at)
         await observe_outage(stack, observations, before["ids"])
         for service in DOWN:

@@ -48,7 +48,7 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     record = RECORDS[release]
     async with reopen_services(folder, release) as (stack, before):
         incident = before["incident"]["id"]
-        await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS)
+        await stack.wait_for_probes("shop", stack.now() + SETTLE_SECONDS)
         after = await read_facts(stack, incident, before["counted_until"])
         sent = await asyncio.to_thread(lambda: list(folder.glob("sent/**/*.*")))
         upgrade = Upgrade(

@@ -119,7 +119,9 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     observations = Observations([record])
     async with reopen_teams(folder, release) as (stack, before):
         upgrade = Upgrade(folder, before)
-        await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS)
+        settled_at = stack.now() + SETTLE_SECONDS
+        for name in ("shop", *HEALTHY):
+            await stack.wait_for_probes(name, settled_at)
         await wait_for_receivers(stack, before, "trigger", before["ids"]["books"], {"library", "managers"})
         upgrade.during = await read_teams_facts(stack, before["counted_until"])
         (upgrade.music,) = (await stack.get("/v1/services?service=music"))["services"]
