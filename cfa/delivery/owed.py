@@ -5,7 +5,7 @@ An *alert* is one service's problem within an incident. It reaches a destination
 not accepted the page; or an *escalation* names it, because nobody has acknowledged the page in time.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from cfa.config.destinations import NotifiedSeverity
 from cfa.delivery.comparison import BY_ROUTE, Owed, Routing
@@ -54,13 +54,15 @@ def _was_missed(incident: Incident, routing: Routing) -> bool:
 # --- Routes ---
 
 
-def routed_alerts(tracked: TrackedIncident, routes: Routes, inventory: Inventory, faults: FaultBarrier) -> Routings:
-    """Return the destinations of an incident's alerts by the routes."""
+def routed_alerts(
+    tracked: TrackedIncident, routes: Routes, broken: Collection[str], inventory: Inventory, faults: FaultBarrier
+) -> Routings:
+    """Return the destinations of an incident's alerts by the routes. ``broken`` names those that accept no pages."""
     routed: Routings = {}
     if tracked.incident.severity == "watch":  # the lowest severity, of which nobody is notified
         return routed
     for service in tracked.alerts:
-        destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, faults)
+        destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, broken, faults)
         # A service that was removed from the configuration has no routes any more, and a page without a route goes to
         # everybody. The end of its alert should go only to the destinations that were told of the alert.
         if _is_removed(tracked.incident, service, inventory):
@@ -83,12 +85,12 @@ def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
 
 
 def _destinations_of(
-    incident: Incident, part: AffectedService | None, routes: Routes, faults: FaultBarrier
+    incident: Incident, part: AffectedService | None, routes: Routes, broken: Collection[str], faults: FaultBarrier
 ) -> list[str]:
     """Return an alert's destinations. If routing raises, return every destination that accepts the severity."""
     severity: NotifiedSeverity = "page" if incident.severity == "page" else "ticket"
     try:
-        destinations = list(routes.destinations_for(incident, severity, part))
+        destinations = list(routes.destinations_for(incident, severity, part, broken))
         # An outage that was over before its results arrived is only a ticket, but the destinations that it would have
         # paged get that ticket too.
         if incident.reason == LEARNED_LATE:

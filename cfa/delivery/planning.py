@@ -95,8 +95,14 @@ class Planner:
     def _track(self, incident: Incident) -> TrackedIncident:
         tracked = self.tracked.setdefault(incident.id, TrackedIncident(incident))
         tracked.update(incident)
-        tracked.routed = routed_alerts(tracked, self.routes, self._inventory, self.faults)
+        broken = self._broken_destinations() if incident.is_about_delivery else []
+        tracked.routed = routed_alerts(tracked, self.routes, broken, self._inventory, self.faults)
         return tracked
+
+    def _broken_destinations(self) -> list[str]:
+        """Return the destinations that have an open incident, because they accept no pages."""
+        incidents = [tracked.incident for tracked in self.tracked.values() if tracked.incident.state == "open"]
+        return [incident.scope["destination"] for incident in incidents if incident.is_about_delivery]
 
     # --- Comparing ---
 

@@ -4,7 +4,7 @@ An incident may affect several services, and each service's *part* of the incide
 is None, the incident is routed as a whole.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from cfa.config.destinations import (
     LOG_NAME,
@@ -42,7 +42,7 @@ class Routes:
     * With routes, it gets only those that a route sends to it.
     * A page that matches no route goes to all destinations that accept pages, so that it is not lost. A destination
       that only escalations name is left out, and gets the page when its escalation is due.
-    * If the news that a destination is broken would page only that one, the others get it like a page without a route.
+    * If the news that a destination is broken would page only broken ones, the others get it like a page without a route.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
     * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
       page that would otherwise reach nothing but the log.
@@ -115,9 +115,16 @@ class Routes:
         return None
 
     def destinations_for(
-        self, incident: Incident, severity: NotifiedSeverity, part: AffectedService | None = None
+        self,
+        incident: Incident,
+        severity: NotifiedSeverity,
+        part: AffectedService | None = None,
+        broken: Collection[str] = (),
     ) -> tuple[str, ...]:
-        """Return the destinations of one service's ``part``, or of a whole incident, in the configured order."""
+        """Return the destinations of one service's ``part``, or of a whole incident, in the configured order.
+
+        ``broken`` names the destinations that are known to accept no pages. Only the news of that avoids them.
+        """
         if incident.finding == "monitoring_blind":
             names = self._without_idle_teams(list(self._configured), severity)
         else:
@@ -125,8 +132,7 @@ class Routes:
             names = self._chosen_by_routes(names, incident, severity, part)
         destinations = self._without_aliases(names)
         if incident.is_about_delivery:
-            broken = self.aliases.get(incident.scope["destination"])
-            return self._avoiding(broken, destinations, severity)
+            return self._avoiding(incident.scope["destination"], broken, destinations, severity)
         return destinations
 
     def _without_aliases(self, names: list[str]) -> tuple[str, ...]:
@@ -134,16 +140,18 @@ class Routes:
         return tuple(dict.fromkeys(self.aliases[name] for name in names))
 
     def _avoiding(
-        self, broken: str | None, destinations: tuple[str, ...], severity: NotifiedSeverity
+        self, subject: str, also_broken: Collection[str], destinations: tuple[str, ...], severity: NotifiedSeverity
     ) -> tuple[str, ...]:
-        """Return where the news goes that a destination is broken, which cannot reach that destination itself."""
-        pages_only_broken = severity == "page" and set(destinations) - {LOG_NAME} == {broken}
-        if not pages_only_broken:
-            return tuple(name for name in destinations if name != broken)
-        # The only team's only destination is broken. Somebody else must learn that its pages are not arriving.
-        others = [name for name in self.accepting("page") if self.aliases[name] != broken]
-        others = self._without_idle_teams(others, "page")
-        return self._without_aliases(self._for_page_without_route(others))
+        """Return where the news goes that the destination ``subject`` is broken, which cannot reach it there."""
+        broken = {self.aliases.get(name) for name in (subject, *also_broken)}
+        recipients = set(destinations) - {LOG_NAME}
+        pages_only_broken = severity == "page" and bool(recipients) and recipients <= broken
+        if pages_only_broken:
+            # For example, the only team's only destination is broken. Somebody else must learn that it gets no pages.
+            working = [name for name in self.accepting("page") if self.aliases[name] not in broken]
+            working = self._without_idle_teams(working, "page")
+            destinations += self._without_aliases(self._for_page_without_route(working))
+        return tuple(name for name in dict.fromkeys(destinations) if name != self.aliases.get(subject))
 
     def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
         """Leave out the *idle* team destinations, those that no route names, unless a page would reach only the log."""

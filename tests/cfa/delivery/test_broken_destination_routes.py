@@ -3,6 +3,7 @@
 import pytest
 
 from cfa.config.destinations import Destination, Escalation, Route
+from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.rules.failing_destinations import evaluate
 from cfa.incidents.notification import DeliveryBacklog
@@ -38,6 +39,16 @@ def test_an_escalations_destination_is_notified_only_if_nobody_else_can_be(other
     escalations = [Escalation(after_seconds=600, to=["manager"])]
     routes = Routes.from_config(destinations, [Route(to=["broken"])], escalations)
     assert notified_of_broken(routes) == {"log", notified}
+
+
+def test_an_escalations_destination_is_notified_if_all_others_are_broken():
+    names = ["red", "blue", "manager"]
+    escalations = [Escalation(after_seconds=600, to=["manager"])]
+    planner = Planner(Routes.from_config(map(webhook, names), [Route(to=["red", "blue"])], escalations), "local")
+    backlogs = dict.fromkeys(["red", "blue"], DeliveryBacklog(waits_since=1.0, error="HTTP 503"))
+    events = evaluate(backlogs, dict.fromkeys(names, ("page",)), {}, [], 100.0)
+    pages = [page for event in events for page in planner.plan(event)]
+    assert [page.notify for page in pages if page.destination == "manager"] == ["trigger"]
 
 
 def webhook(name, **settings):
