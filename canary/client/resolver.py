@@ -8,13 +8,14 @@ import random
 import socket
 from collections.abc import Mapping
 
-from canary.client import dns_wire, lookup_threads
+from canary.client import dns_wire
 from canary.client.classify import rcode_reason
 from canary.client.own_network import has_ipv6, has_network, has_route
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
 from canary.config.connection import IpChoice
 from canary.config.names import host_and_port, is_address
+from fivenines_core.io import lookup_threads
 
 TRUNCATED = 0x02
 """The TC bit in the third byte of a message."""

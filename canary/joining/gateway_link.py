@@ -23,6 +23,7 @@ from canary.config.connection import ProxySettings
 from canary.joining.addresses import proxy_for
 from canary.reporting.collector_link import CollectorLink
 from fivenines_core.io.certificates import unverified_context
+from fivenines_core.io.lookup_threads import addresses_of
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate, GatewayAddress
@@ -154,7 +155,7 @@ class GatewayLink:
 
 async def _open_any_address(host: str, port: int) -> socket.socket:
     loop = asyncio.get_running_loop()
-    *others, last = (str(entry[4][0]) for entry in await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM))
+    *others, last = await addresses_of(host)
     for address in others[:2]:
         with contextlib.suppress(OSError):
             async with asyncio.timeout(ADDRESS_SECONDS):

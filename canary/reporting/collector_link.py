@@ -1,13 +1,13 @@
 """Send HTTP requests to a collector or its gateway, over a persistent connection (shell)."""
 
 import asyncio
-import socket
 import ssl
 from collections.abc import Awaitable, Callable
 from urllib.parse import urlsplit
 
 from canary.client.connection import ConnectionLost, HttpConnection, open_http, open_tcp
 from canary.client.response import Response
+from fivenines_core.io.lookup_threads import addresses_of
 
 Dial = Callable[[], Awaitable[HttpConnection]]
 """Opens a connection within a few seconds. Raises ``OSError``."""
@@ -22,8 +22,8 @@ def dial_directly(url: str, tls: Callable[[], ssl.SSLContext] | None, timeout_se
     async def dial() -> HttpConnection:
         async with asyncio.timeout(timeout_seconds):
             loop = asyncio.get_running_loop()
-            addresses = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-            sock = await open_tcp(loop, str(addresses[0][4][0]), port)
+            addresses = await addresses_of(host)
+            sock = await open_tcp(loop, addresses[0], port)
             return await open_http(loop, sock, tls() if tls and is_https else None, host)
 
     return dial

@@ -5,14 +5,17 @@ must not stand unasked between fivenines and what it measures, or between its ow
 """
 
 import os
+import socket
 import ssl
 from functools import cached_property
 from typing import Any
 from urllib.parse import urlsplit
 
 import aiohttp
+from aiohttp.abc import AbstractResolver, ResolveResult
 
 from fivenines_core.io.certificates import verifying_context
+from fivenines_core.io.lookup_threads import addresses_of
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.proxies import environment_proxy
 
@@ -33,9 +36,28 @@ class _SystemTrust(ssl.SSLContext):
 _SYSTEM_TRUST = _SystemTrust(ssl.PROTOCOL_TLS_CLIENT)
 
 
+class _OwnThreadResolver(AbstractResolver):
+    """Gives each lookup a thread, so that one service's hanging names cannot hold back a page about another."""
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
+    ) -> list[ResolveResult]:
+        results = []
+        for address in await addresses_of(host, socket.AI_ADDRCONFIG):
+            own_family = socket.AF_INET6 if ":" in address else socket.AF_INET
+            if family in (socket.AF_UNSPEC, own_family):
+                flags = socket.AI_NUMERICHOST | socket.AI_NUMERICSERV
+                result = ResolveResult(hostname=host, host=address, port=port, family=own_family, proto=0, flags=flags)
+                results.append(result)
+        return results
+
+    async def close(self) -> None:
+        """Do nothing: the threads are shared by all sessions."""
+
+
 def tcp_connector(tls: ssl.SSLContext | None = None, **options: Any) -> aiohttp.TCPConnector:
     """Return a connection pool that verifies servers with ``tls``, by default against the system's CAs."""
-    return aiohttp.TCPConnector(ssl=tls or _SYSTEM_TRUST, **options)
+    return aiohttp.TCPConnector(ssl=tls or _SYSTEM_TRUST, resolver=_OwnThreadResolver(), **options)
 
 
 def http_session(

@@ -35,6 +35,7 @@ from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.lookup_threads import addresses_of, in_own_thread
 from fivenines_core.model.plain_text import one_line
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
@@ -145,17 +146,17 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
     try:
         client = aiosmtplib.SMTP(
             hostname=config.host,
-            port=config.port or PORTS[config.security],
             username=config.username,
             password=password,
-            local_hostname=await asyncio.to_thread(ehlo_name),
+            local_hostname=await in_own_thread(ehlo_name),
             timeout=CONNECT_SECONDS,
             use_tls=config.security == "tls",
             start_tls=config.security == "starttls",
             tls_context=None if config.security == "plain" else client_tls(config.ca_file),
         )
+        connection = await _connect(config.host, config.port or PORTS[config.security])
         try:
-            await client.connect()
+            await client.connect(sock=connection)
             refused, _ = await client.send_message(
                 message, sender=config.sender, recipients=recipients, timeout=RESPONSE_SECONDS
             )
@@ -173,6 +174,34 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
     except (aiosmtplib.SMTPException, OSError) as error:
         raise DeliveryFailed(str(error) or type(error).__name__) from None
     return {name: (response.code, response.message) for name, response in refused.items()}
+
+
+async def _connect(host: str, port: int) -> socket.socket:
+    """Return a connection to the first of the host's addresses that accepts one. Raises ``DeliveryFailed``.
+
+    aiosmtplib would look the name up on the event loop's few threads, which other hanging names can use up.
+    """
+    try:
+        async with asyncio.timeout(CONNECT_SECONDS):
+            *others, last = await addresses_of(host)
+            for address in others:
+                with contextlib.suppress(OSError):
+                    return await _connect_to_address(address, port)
+            return await _connect_to_address(last, port)
+    except TimeoutError:
+        raise DeliveryFailed(f"no connection to {host} on port {port} within {CONNECT_SECONDS:g} s") from None
+    except OSError as error:
+        raise DeliveryFailed(f"cannot connect to {host} on port {port}: {error}") from None
+
+
+async def _connect_to_address(address: str, port: int) -> socket.socket:
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    with contextlib.ExitStack() as on_failure:
+        connection = on_failure.enter_context(socket.socket(family))
+        connection.setblocking(False)
+        await asyncio.get_running_loop().sock_connect(connection, (address, port))
+        on_failure.pop_all()
+    return connection
 
 
 @cache
