@@ -123,7 +123,7 @@ class Engine:
 
         # The inputs that do not come from the feed.
         self._actions = ActionQueue(evaluator)
-        self.pings = PingQueue(evaluator, self._actions.queued, clock)
+        self.pings = PingQueue(evaluator, self._actions.queued, clock, monotonic)
 
         # Saving.
         self._snapshots = SnapshotSchedule(SNAPSHOT_SECONDS, monotonic())
@@ -205,9 +205,7 @@ class Engine:
         recent_outages = await store.run(store.outages, self._received_at - MEMORY_SECONDS)
         evaluator.checks.recorder.load(recent_outages)
         if self._replay.is_from_backup:
-            # A run that was open when the backup was made may have ended since.
-            for job in evaluator.jobs.jobs.values():
-                job.state.runs.record_restore()
+            evaluator.jobs.record_restore()
         if self._merged_feed is not None:
             self._merged_feed.on_missed_entries = self.missed_entries.set
             self._merged_feed.resume(self.cursor, self._received_at)

@@ -22,6 +22,8 @@ EVALUATION_SECONDS = 0.5
 """Without new pings, the deadlines are checked this often."""
 PAUSE_SECONDS = 3.0
 """A longer time between two steps is a pause: the machine slept, or the engine was stuck."""
+MIN_CLOCK_STEP_SECONDS = 1.0
+"""The clock was set if it has run ahead of the monotonic clock, or fallen behind it, by more than this."""
 
 Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
 """The engine's function that stores incident events, and the states of the jobs that have pinged, by service."""
@@ -38,10 +40,14 @@ class _QueuedPing(NamedTuple):
 class PingQueue:
     """The pings that wait for the engine's loop. Each new one sets ``wake``."""
 
-    def __init__(self, evaluator: Evaluator, wake: asyncio.Event, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, evaluator: Evaluator, wake: asyncio.Event, clock: Callable[[], float], monotonic: Callable[[], float]
+    ) -> None:
         self._evaluator = evaluator
         self._wake = wake
         self._clock = clock
+        self._monotonic = monotonic
+        self._clock_offset = clock() - monotonic()
         self._waiting: list[_QueuedPing] = []
         self._stepped_at = -inf
 
@@ -65,6 +71,7 @@ class PingQueue:
     async def step(self, save: Save) -> None:
         """Apply the queued pings, check the deadlines, and ``save`` what has changed."""
         at = self._clock()
+        clock_offset = at - self._monotonic()
         elapsed = at - self._stepped_at  # negative if the clock was set back
         if not self._waiting and 0 <= elapsed < EVALUATION_SECONDS:
             return
@@ -72,6 +79,10 @@ class PingQueue:
         if elapsed > PAUSE_SECONDS:
             # A ping that was due in a long pause may have been lost. This excuses the jobs for such a ping.
             jobs.resume(at)
+        clock_step = clock_offset - self._clock_offset
+        if abs(clock_step) > MIN_CLOCK_STEP_SECONDS:
+            jobs.follow_clock_step(clock_step)
+        self._clock_offset = clock_offset
         self._stepped_at = at
         waiting = self._waiting
         self._waiting = []

@@ -7,7 +7,6 @@ the fault is gone. Then delete its function here.
 from collections.abc import Callable
 
 from tests.worlds.truth import SLACK, Truth, Violation
-from tests.worlds.world import CLOCK_STEPS
 
 
 def alertmanager_misses_a_second_page(truth: Truth, violation: Violation) -> bool:
@@ -43,17 +42,6 @@ def one_cause_pages_twice_after_a_mute(truth: Truth, violation: Violation) -> bo
     return any(act.end < violation.at for act in truth.mutes(truth.services[violation.service]))
 
 
-def a_clock_step_moves_a_jobs_deadline(truth: Truth, violation: Violation) -> bool:
-    """A job's interval is measured by the time of day, so a step makes its page late, or pages for a job that works."""
-    job = truth.services.get(violation.service)
-    if job is None or not job.is_job or violation.rule not in ("paged", "needless_blip"):
-        return False
-    if violation.rule == "needless_blip":
-        return bool(truth.acts(("clock_ahead",), until=violation.at))
-    outage = truth.outages(job, violation.at)[-1]
-    return bool(truth.acts(CLOCK_STEPS, outage.at - job.every - SLACK, violation.at))
-
-
 def a_silenced_follower_holds_its_causes_alert(truth: Truth, violation: Violation) -> bool:
     """A pager's alert stays open for a muted follower that the pager was never told about."""
     if violation.rule != "all_clear" or not truth.destinations[violation.destination].is_pager:
@@ -87,7 +75,6 @@ KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
         alertmanager_misses_a_further_service,
         a_pager_stays_quiet_after_a_mute,
         one_cause_pages_twice_after_a_mute,
-        a_clock_step_moves_a_jobs_deadline,
         a_silenced_follower_holds_its_causes_alert,
         one_share_of_failures_pages_twice,
     )

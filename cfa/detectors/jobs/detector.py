@@ -30,7 +30,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
 from fivenines_core.wire.incident import BlastRadius, FailureExample, JobRuns, RecoveryEvidence
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
-from fivenines_core.wire.ping import Ping
+from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
 RECOVERED = "recovered"
 NEXT_RUN_SECONDS = 3_600.0
@@ -40,7 +40,7 @@ _SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started
 
 class _StoredState(msgspec.Struct):
     jobs: dict[ServiceName, Any] = {}
-    """Each job's ``JobState``. Its times follow the calendar, and do not move when the clock is set back."""
+    """Each job's ``JobState``. The job moves its own times when the clock is set, because some follow the calendar."""
     open: dict[ServiceName, Incident] = {}
     closed: dict[ServiceName, Incident] = {}
     listening_at: Timestamp = NEVER
@@ -63,12 +63,26 @@ class JobDetector:
         self.closed: dict[str, Incident] = {}
         self.listening_at = 0.0
         """The latest time at which pings could be received."""
+        self._held_seconds = HOLD_SECONDS
+        """The next downtime loses no ping if it is this short, because the console holds the pings meanwhile."""
+
+    def record_restore(self) -> None:
+        """Record that the state came from a backup. The pings since then are lost, however recent the backup is."""
+        self._held_seconds = 0.0
+        for job in self.jobs.values():
+            job.state.runs.record_restore()
 
     def resume(self, at: float) -> None:
         """Record that no ping could be received since the last :meth:`evaluate`."""
         for job in self.jobs.values():
-            job.record_downtime(min(self.listening_at, at), at)
+            job.record_downtime(min(self.listening_at, at), at, self._held_seconds)
         self.listening_at = at
+        self._held_seconds = HOLD_SECONDS
+
+    def follow_clock_step(self, seconds: float) -> None:
+        """Record that the clock was set forward by these seconds, or back if they are negative."""
+        for job in self.jobs.values():
+            job.follow_clock_step(seconds)
 
     def expects_ping(self, at: float) -> bool:
         """Return whether a crash now could excuse a run, so that ``listening_at`` should be stored often."""

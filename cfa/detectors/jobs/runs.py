@@ -46,6 +46,7 @@ class Runs(msgspec.Struct, kw_only=True):
     * ``hung``: runs that have timed out, and still count against the job.
     * ``logged``: the output of runs that are not open.
     * ``ended_at``: when the latest runs ended. ``started_at`` has their starts, since an end may be sent twice.
+    * ``has_failed``: whether each of the latest runs ended in a failure.
     * ``failed_start``: the start of the newest run that has reported a failure.
     * ``restored``: the starts of the runs that were open in a backup. The next success stands for their lost ends.
     """
@@ -55,6 +56,7 @@ class Runs(msgspec.Struct, kw_only=True):
     logged: dict[str, str] = {}
     ended_at: dict[str, float] = {}
     started_at: dict[str, float] = {}
+    has_failed: dict[str, bool] = {}
     failed_start: float = 0.0
     restored: list[float] = []
 
@@ -87,6 +89,7 @@ class Runs(msgspec.Struct, kw_only=True):
         run, hung, logged = self.open.pop(run_id, None), self.hung.pop(run_id, None), self.logged.pop(run_id, "")
         if run_id != NO_ID:
             _remember(self.ended_at, run_id, at)
+            _remember(self.has_failed, run_id, ping.kind == "fail")
         started_at, output = (run.started_at, run.output) if run else (hung.since, hung.output) if hung else (None, "")
         if started_at and run_id != NO_ID:
             _remember(self.started_at, run_id, started_at)
@@ -97,6 +100,16 @@ class Runs(msgspec.Struct, kw_only=True):
             self.hung = {key: each for key, each in self.hung.items() if each.since not in self.restored}
             self.restored = []
         return started_at, ping.output or logged or output
+
+    def repeats_older_end(self, ping: Ping, at: float) -> bool:
+        """Return whether a ping repeats the end of a run after which another has ended, as after a lost response."""
+        run_id = ping.run_id or NO_ID
+        if run_id not in self.ended_at or run_id in self.open:
+            return False
+        is_soon_after = at - self.ended_at[run_id] <= LATE_START_SECONDS
+        has_same_outcome = self.has_failed.get(run_id) == (ping.kind == "fail")
+        is_latest = run_id == next(reversed(self.ended_at))
+        return is_soon_after and has_same_outcome and not is_latest
 
     def record_restore(self) -> None:
         """Record that this state came from a backup, after which the open runs may have ended."""
@@ -122,6 +135,18 @@ class Runs(msgspec.Struct, kw_only=True):
     def forget_old_hangs(self, at: float) -> None:
         """Stop counting the runs that timed out at least :data:`HUNG_SECONDS` ago."""
         self.hung = {run_id: failure for run_id, failure in self.hung.items() if at - failure.at < HUNG_SECONDS}
+
+    def follow_clock_step(self, seconds: float) -> None:
+        """Move all times along with the clock, so that each run keeps its age. A step back is negative."""
+        for run in self.open.values():
+            run.started_at += seconds
+        for run_id, hung in self.hung.items():
+            self.hung[run_id] = msgspec.structs.replace(hung, at=hung.at + seconds, since=hung.since + seconds)
+        self.ended_at = {run_id: at + seconds for run_id, at in self.ended_at.items()}
+        self.started_at = {run_id: at + seconds for run_id, at in self.started_at.items()}
+        self.restored = [at + seconds for at in self.restored]
+        if self.failed_start:
+            self.failed_start += seconds
 
     def set_back(self, at: float) -> None:
         """Move the times that lie after ``at`` to it, because the clock was corrected."""

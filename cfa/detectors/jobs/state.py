@@ -132,7 +132,7 @@ class Job:
                 self._time_out_oldest(at, TOO_MANY_RUNS)
         elif ping.kind == "log":
             state.runs.log(ping)
-        else:
+        elif not state.runs.repeats_older_end(ping, at):
             self._end_run(ping, at)
 
     def _end_run(self, ping: Ping, at: float) -> None:
@@ -181,13 +181,13 @@ class Job:
             since = state.healthy.pop()[0] if state.is_confirmed else at
             state.healthy, state.is_confirmed = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)], True
 
-    def record_downtime(self, start: float, end: float) -> None:
-        """Record a time in which no ping could be received. None is lost in a short one, as the console holds them."""
+    def record_downtime(self, start: float, end: float, held_seconds: float) -> None:
+        """Record a time in which no ping could be received. None is lost if that is at most ``held_seconds``."""
         state, (opens_at, closes_at) = self.state, self._window
         start = min(end, max(start, state.last_ping_at or start))
         if max(closes_at, state.catch_up_until) <= start:  # only a shorter schedule does this; the past is not judged
             self._count_from(end)
-        elif end - start > HOLD_SECONDS:
+        elif end - start > held_seconds:
             state.off_seconds += max(0.0, min(end, closes_at) - start)
             state.off_until = end if end > opens_at and start < closes_at else state.off_until
             for run in state.runs.open.values():
@@ -195,6 +195,36 @@ class Job:
         caught_up_at = end + min(max(MIN_CATCH_UP_SECONDS, end - start), MAX_CATCH_UP_SECONDS)
         if start < self.deadline <= caught_up_at:
             state.catch_up_until = caught_up_at
+
+    def follow_clock_step(self, seconds: float) -> None:
+        """Keep the lengths of the interval and of open runs after the clock was set. A step back is negative.
+
+        A cron schedule follows the calendar, and so stays as it is.
+        """
+        state = self.state
+        state.runs.follow_clock_step(seconds)
+        if not self.schedule.every_seconds:
+            return
+        if seconds < 0:
+            self._move_past_times(seconds)
+        elif state.off_until is not None:
+            # A step forward cannot be told from a machine that slept. The beat is excused, which is time enough.
+            return
+        state.counted_from += seconds
+        self.due_at = self.schedule.next_due(state.counted_from)
+
+    def _move_past_times(self, seconds: float) -> None:
+        """Move the times that would otherwise lie in the future."""
+
+        def moved(at: float | None) -> float | None:
+            return None if at is None else at + seconds
+
+        state = self.state
+        state.last_ping_at = moved(state.last_ping_at)
+        state.last_end_at = moved(state.last_end_at)
+        state.last_success_at = moved(state.last_success_at)
+        state.off_until = moved(state.off_until)
+        state.catch_up_until += seconds
 
     def advance(self, at: float) -> None:
         """Time out the runs and the beat whose deadlines have passed."""

@@ -1,5 +1,4 @@
-about: A job stops, and the clock is set back. Its deadline is a time of day, so the page comes ten minutes late.
-breaks: [a_clock_step_moves_a_jobs_deadline]
+about: A job stops, and the clock is set back. Its page must not come ten minutes late.
 world:
   services:
   - {name: oak, every: 60, is_job: true}

@@ -1,5 +1,4 @@
-about: A restore within seconds of its backup loses a ping. The run is not excused, so a job that works pages.
-breaks: [all_clear]
+about: A restore within seconds of its backup loses a ping. The run must be excused, because the job works.
 world:
   services:
   - {name: beech, address: 192.0.2.2, every: 30, within: 30, page_after: 10, remind: 60, is_job: true}

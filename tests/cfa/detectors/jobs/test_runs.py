@@ -219,3 +219,24 @@ def test_the_next_success_ends_a_run_that_was_open_in_a_backup(off_seconds, kind
     assert story.kinds() == kinds
     story.wait(2 * HOUR)
     assert story.kinds() == kinds
+
+
+@pytest.mark.parametrize(("older", "newer", "state"), [("fail", "success", "healthy"), ("success", "fail", "failing")])
+def test_a_repeated_end_of_an_older_run_changes_nothing(older, newer, state):
+    story = after_first_run(DAILY)
+    story.ping(older, run_id=FIRST)
+    story.wait(5)
+    story.ping(newer, run_id=SECOND)
+    story.wait(5)
+    sent = story.kinds()
+    story.ping(older, run_id=FIRST)
+    assert story.job().state == state
+    assert story.kinds() == sent
+
+
+def test_another_outcome_of_an_older_run_is_no_repeat():
+    story = after_first_run(DAILY)
+    story.ping(run_id=FIRST)
+    story.ping(run_id=SECOND)
+    story.ping("fail", run_id=FIRST)
+    assert story.kinds() == ["trigger"]
