@@ -26,6 +26,7 @@ from canary.reporting.transport_setup import ResultTransport, Secret, build_resu
 from canary.running.admin import AdminServer
 from canary.running.host import Surroundings
 from canary.running.live_config import LiveConfig
+from canary.running.usable_checks import RETRY_SECONDS, usable_checks
 from canary.running.zone import Zone
 from canary.schedule.plan import Host, hosts
 from canary.self_check.selfcheck import serve_loopback
@@ -58,6 +59,9 @@ async def run(
     They get only the checks and endpoints of their zone, and idle if there are none. They follow each change of a
     :class:`LiveConfig` in place. ``ready`` is set once the partition keys to probe are known for every DynamoDB table,
     and a collector has acknowledged a batch of results from every host.
+
+    A check that lacks a file, a script or a driver is left out until it has that. The hosts name it in their reports,
+    from which the alarm engine opens a ticket.
     """
     live = config if isinstance(config, LiveConfig) else LiveConfig(config)
     ports, metrics = ports or Ports(), Metrics(CollectorRegistry())
@@ -65,14 +69,24 @@ async def run(
 
     def apply(changed: CanaryConfig) -> None:
         nonlocal report
-        share = _share_of(changed, zone)
+        share, unusable = usable_checks(_share_of(changed, zone))
         running.apply(share)
-        report = build_report(share, zone, VERSION)
+        report = build_report(share, zone, VERSION, unusable)
+
+    async def retry_unusable_checks() -> None:
+        while True:
+            await asyncio.sleep(RETRY_SECONDS)
+            if not report.unusable_count:
+                continue
+            # Loading a script or a driver is slow, so it is tried in a thread. ``apply`` then finds it loaded.
+            retried = await asyncio.to_thread(usable_checks, live.current.share_of(zone))
+            if len(retried.unusable) < report.unusable_count:
+                apply(live.current)
 
     loopback, loopback_port = await serve_loopback()
     with contextlib.closing(loopback), live.followed_by(apply) as first:
-        config = _share_of(first, zone)
-        report = build_report(config, zone, VERSION)
+        config, unusable = usable_checks(_share_of(first, zone))
+        report = build_report(config, zone, VERSION, unusable)
         surroundings = Surroundings(
             all_hosts=hosts(config),
             metrics=metrics,
@@ -91,6 +105,7 @@ async def run(
                 await listening.wait()
                 logger.info("%s listens on %s:%d", zone, host, port)
                 group.create_task(running.run())
+                group.create_task(retry_unusable_checks())
                 await running.wait_until_ready()
                 logger.info("%s is ready", zone)
                 if ready is not None:

@@ -17,7 +17,7 @@ from fivenines.commands.shared.options import (
     load_config_or_exit,
     parse_listen_option,
     print_warnings,
-    require_runnable_checks,
+    warn_of_unusable_checks,
 )
 from fivenines.config.origin import Purpose
 from fivenines.embedded.reloading import Reloader
@@ -91,7 +91,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
     _check_zone(zone, reloader.config.canary.zones)
     if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to probe in fivenines.yaml")
-    require_runnable_checks(reloader.config)
+    warn_of_unusable_checks(reloader.config)
     _serve("canary", reloader, zone)
 
 

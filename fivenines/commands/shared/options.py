@@ -17,7 +17,6 @@ from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
-from fivenines_core.io.validation_errors import format_error_list
 from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
 
 # Most commands import these from here.
@@ -78,12 +77,11 @@ def print_warnings(warnings: Iterable[str]) -> None:
         typer.echo(f"warning: {warning}", err=True)
 
 
-def require_runnable_checks(config: Config) -> None:
-    """Exit with status 2 if a check lacks a file or a library on this machine."""
+def warn_of_unusable_checks(config: Config) -> None:
+    """Print a warning for each check that lacks a file or a library on this machine. The others run all the same."""
     from fivenines.embedded.config_files import check_problems  # noqa: PLC0415 - it imports aiohttp and numpy
 
-    if problems := format_error_list(check_problems(config)):
-        fail(problems)
+    print_warnings(f"a check cannot run: {problem}" for problem in check_problems(config))
 
 
 def load_effective_config(path: Path | None) -> Config:
