@@ -4,15 +4,15 @@ If a chat is down while an incident pages and is updated twice, it later gets on
 three messages.
 
 A notification of the kind "trigger" is a page. A notification also carries *events* for a pager such as PagerDuty, each
-of which opens, updates or closes one alert there. An incident can have two alerts in a pager, one for its page and one
-for its ticket, and an event's ``suffix`` says which of the two it changes.
+of which opens, updates or closes one alert there. An incident has one alert in a pager for its ticket and one for each
+page, and an event's ``suffix`` says which of them it changes.
 """
 
 from collections.abc import Sequence
 from dataclasses import replace
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import Notification, NotificationKind, PagerEvent
+from cfa.incidents.notification import Notification, NotificationKind, PagerEntry, PagerEvent
 
 STALE_SECONDS = 5.0
 """A notification that has waited longer than this is dated anew, so that it states the outage's current duration."""
@@ -27,11 +27,24 @@ def condensed(backlog: Sequence[Notification], at: float) -> Notification:
     """
     last = backlog[-1]
     incident = _with_announced_recoveries(backlog)
-    events = _net_events([event for notification in backlog for event in notification.events])
+    all_events = [event for notification in backlog for event in notification.events]
+    latest_state = replace(
+        last if last.is_end else _most_important(backlog),
+        incident=incident,
+        events=_net_events(all_events, is_end=last.is_end),
+        told=last.told,
+        ended=_still_ended(backlog),
+    )
     if last.is_end:
-        return replace(last, incident=incident, events=events)
+        return latest_state
     is_stale = at - last.at > STALE_SECONDS
-    return replace(_most_important(backlog), incident=incident, events=events, at=at if is_stale else last.at)
+    return replace(latest_state, at=at if is_stale else last.at)
+
+
+def _still_ended(backlog: Sequence[Notification]) -> tuple[PagerEntry, ...]:
+    """Return the alerts in Alertmanager that the notifications end, unless the latest has them open again."""
+    open_labels = [entry.labels for told in backlog[-1].told for entry in told.entries]
+    return tuple(entry for notification in backlog for entry in notification.ended if entry.labels not in open_labels)
 
 
 def _with_announced_recoveries(backlog: Sequence[Notification]) -> Incident:
@@ -75,23 +88,21 @@ def _rank(notification: Notification) -> tuple[int, bool, int]:
     return _KINDS_BY_IMPORTANCE.index(notification.notify), not notification.announces, -notification.n
 
 
-def _net_events(events: Sequence[PagerEvent]) -> tuple[PagerEvent, ...]:
-    """Return the fewest events that bring each alert in a pager to the same state, and wake people at most once.
+def _net_events(events: Sequence[PagerEvent], *, is_end: bool) -> tuple[PagerEvent, ...]:
+    """Return the fewest events that bring each alert in a pager to the same state.
 
-    For example, trigger, update, resolve, trigger becomes a single trigger.
+    For example, trigger, update, update becomes one trigger and one update.
     """
     net: list[PagerEvent] = []
     for suffix in dict.fromkeys(event.suffix for event in events):
         own = [event for event in events if event.suffix == suffix]
         trigger = PagerEvent("trigger", suffix)
-        resolve = PagerEvent("resolve", suffix)
-        if trigger in own:
-            # If the pager still has this alert open from before the backlog, a trigger alone wakes nobody. So if the
-            # backlog closes the alert and opens it again, the resolve is kept.
-            was_open_before = own[0] != trigger
-            if was_open_before and resolve in own and own[-1] != resolve:
-                net.append(resolve)
+        latest = own[-1]
+        # A page that is over must wake nobody. With the incident's end it is sent as a mere trace, but while the
+        # incident is open it would be urgent. Its resolve is sent all the same, as an attempt may have got through.
+        would_wake_in_vain = latest.action == "resolve" and not is_end
+        if trigger in own and not would_wake_in_vain:
             net.append(trigger)
-        if own[-1] != trigger:
-            net.append(own[-1])
+        if latest != trigger:
+            net.append(latest)
     return tuple(net)

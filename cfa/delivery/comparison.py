@@ -74,6 +74,8 @@ class AlertFacts:
     """A page that the destination got for another alert of the incident, if that page covers this alert too."""
     was_just_named: bool
     """True if a message named the service a moment ago, while its alert was still pending."""
+    needs_own_entry: bool
+    """True if the destination routes each service by itself, so that being named in another's page is not enough."""
     has_page_for_cause: bool
     """True if the destination has an open page for one of the alert's causes."""
     is_reminder_due: bool
@@ -90,6 +92,7 @@ class AlertFacts:
             changes=self.alert.changes,
             failing_at=self.failing_at,
             page_sent_at=self.alert.changed_at,  # when the alert called for the page; read only if it has one
+            entries=self.told.entries if self.told and self.told.is_open else (),
         )
 
 
@@ -168,7 +171,9 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
         waiting_since = page.at if page.stage == "page" else now
         told = replace(facts.reported("page", waiting_since), page_sent_at=page.page_sent_at)
         is_known = facts.was_just_named or announced is not None
-        return Step(told) if is_known else Step(told, "update", JOINED)
+        if is_known and not facts.needs_own_entry:
+            return Step(told)
+        return Step(told, "update", JOINED)
 
     # If this destination was paged for the database, the shop that needs the database is only "named" in an update.
     if facts.has_page_for_cause:
@@ -179,7 +184,7 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     # an update could add to, so it is paged below.
     if facts.owed is Owed.UPDATE_FOR_RETURN and origin == "route":
         told = facts.reported("returned", now)
-        if facts.was_just_named:
+        if facts.was_just_named and not facts.needs_own_entry:
             # The message of a moment ago has reported this return already. Its number among the service's returns is
             # recorded as ``woken_for``, so that a pager does not wake somebody a second time if this return lasts.
             return Step(replace(told, woken_for=alert.returns))

@@ -80,6 +80,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         failing_at=failing_at,
         shared_page=shared_page,
         was_just_named=was_just_named,
+        needs_own_entry=context.is_for_alertmanager,
         has_page_for_cause=has_page_for_cause,
         is_reminder_due=told is not None and _is_reminder_due(context, alert, told),
         is_after_hours=_is_after_hours(context, service),

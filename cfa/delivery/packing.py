@@ -11,12 +11,13 @@ from typing import NamedTuple
 import msgspec
 
 from cfa.delivery.comparison import ACKNOWLEDGED, BY_ROUTE, CHANGED, Routing, Steps, services_still_open
-from cfa.delivery.pager import OPEN_PAGE, held_after, pager_events
+from cfa.delivery.pager import PagerAction, pager_action
+from cfa.delivery.pager_keys import change_in_pager
 from cfa.delivery.record import Record
 from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import RESTORED
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
-from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification, NotificationKind, PagerEvent, Reported
+from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification, NotificationKind, Reported
 from cfa.messages.labels import alert_labels
 from cfa.messages.titles import title_of
 from fivenines_core.model.formatting import duration
@@ -89,7 +90,6 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     record = context.record
     if heading.kind == "trigger":
         steps = _with_followers_paged(steps, shown)
-    events = pager_events(record, heading.kind, heading.reason, steps, context.tracked.alerts)
     announces = tuple(
         service
         for service, step in steps.items()
@@ -99,6 +99,14 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     plain_reason = heading.reason or shown.closed_reason or shown.reason
     reason, remark = _reason_and_remark(context, plain_reason, routing)
     continued = _continued_message(record, heading.kind, shown)
+    labels = continued.labels if continued else alert_labels(shown, context.region)
+    action = pager_action(record, heading.kind, heading.reason, steps, context.tracked.alerts)
+    in_pager = change_in_pager(context, action, steps, shown, labels)
+    told = []
+    for service, step in steps.items():
+        if step.told:
+            with_entries = msgspec.structs.replace(step.told, entries=in_pager.entries.get(service, ()))
+            told.append(_once_sent(context, with_entries, reason, action))
     return Notification(
         incident=replace(shown, alerts=()),
         notify=heading.kind,
@@ -106,17 +114,19 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         destination=context.destination,
         at=context.at,
         reason=reason,
-        labels=continued.labels if continued else alert_labels(shown, context.region),
+        labels=labels,
         title=continued.title if continued else title_of(shown, context.inventory),
         origin=_origin(context, routing),
         remark=remark,
         announces=announces,
         services=_services_for_link(context, steps, shown),
-        events=events,
-        # The last two fields are what the destination will know of each alert, and which alerts a pager will have
-        # open. The destination's record is rebuilt from them after a restart.
-        told=tuple(_once_sent(context, step.told, reason, events) for step in steps.values() if step.told),
-        held=held_after(record.held, events),
+        events=in_pager.events,
+        ended=in_pager.ended,
+        # The last three fields are what the destination will know of each alert, and which keys a pager will have had.
+        # The destination's record is rebuilt from them after a restart.
+        told=tuple(told),
+        held=in_pager.held,
+        page_keys=in_pager.page_keys,
     )
 
 
@@ -213,7 +223,7 @@ def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) 
     return tuple(sorted(covered))
 
 
-def _once_sent(context: PlanningContext, told: Reported, reason: str, events: tuple[PagerEvent, ...]) -> Reported:
+def _once_sent(context: PlanningContext, told: Reported, reason: str, action: PagerAction) -> Reported:
     """Return ``told``, updated with the effects of the whole message on that alert.
 
     If the message opens an alert in a pager, ``woken_for`` records which failure woke somebody: 0 for the first, 1 for
@@ -221,7 +231,7 @@ def _once_sent(context: PlanningContext, told: Reported, reason: str, events: tu
 
     A reminder, or a message about an alert that was restored from a backup, restarts the wait for the next reminder.
     """
-    if OPEN_PAGE in events and told.awaits_acknowledgement:
+    if action in (PagerAction.OPEN_PAGE, PagerAction.REPEAT_PAGE) and told.awaits_acknowledgement:
         returns_so_far = context.tracked.alerts[told.service].returns
         return msgspec.structs.replace(told, woken_for=returns_so_far)
     if reason in (REMINDER, RESTORED):

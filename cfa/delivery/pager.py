@@ -1,9 +1,8 @@
-"""Decide what a message does in a pager, by a table of the states of the pager's alert (pure).
+"""Decide what a message does in a pager, by a table of the pager's states (pure).
 
-A chat shows every message. A pager, such as PagerDuty, instead receives *events* that open, update or close its own
-alerts, and wakes somebody only when an alert opens. It identifies each alert by a *key*. An incident has two keys
-there, one for its page and one for its ticket, each made of the incident's id and a *suffix*. ``record.held`` lists the
-suffixes of the alerts that the pager has open.
+A chat shows every message. A pager, such as PagerDuty, instead keeps alerts of its own, and wakes somebody only when
+one opens. It identifies each by a *key*. An incident has one key there for its ticket, and one for each of its pages.
+:mod:`cfa.delivery.pager_keys` carries out what is decided here.
 
 A *return* is a failure of a service soon after its recovery. A return is announced by an update, and gets a page only
 if it lasts.
@@ -16,12 +15,12 @@ from types import MappingProxyType
 from cfa.delivery.comparison import ACKNOWLEDGED, Steps, services_still_open
 from cfa.delivery.record import Record
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.notification import PAGE_SUFFIX, REMINDER, TICKET_SUFFIX, NotificationKind, PagerEvent
+from cfa.incidents.notification import REMINDER, TICKET_SUFFIX, NotificationKind
 from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 
 
 class PageState(Enum):
-    """The state of the alert under the page's key."""
+    """Whether the pager has a page of the incident open."""
 
     CLOSED = auto()
     OPEN = auto()
@@ -33,58 +32,59 @@ class PagerSignal(Enum):
     PAGE = auto()
     """Somebody must be woken."""
     PAGE_FOR_KNOWN_FAILURE = auto()
-    """A page for a return that has lasted, when the update about that return has already opened the pager's alert."""
+    """A page for a return that has lasted, when the update about that return has already woken somebody."""
     RETURN = auto()
     """An update that announces a return."""
     NEWS = auto()
     """Any other update that the pager's open alert should show."""
     NO_NEWS = auto()
-    """A reminder, which pagers send by themselves, or an update while all alerts are muted."""
+    """A reminder, which pagers send by themselves, an all-clear, or an update while all alerts are muted."""
     TICKET = auto()
     MISSED_OUTAGE = auto()
     """An outage that was over before the pager heard of it."""
 
 
-OPEN_PAGE = PagerEvent("trigger", PAGE_SUFFIX)
-UPDATE_PAGE = PagerEvent("update", PAGE_SUFFIX)
-CLOSE_PAGE = PagerEvent("resolve", PAGE_SUFFIX)
-OPEN_TICKET = PagerEvent("trigger", TICKET_SUFFIX)
-CLOSE_TICKET = PagerEvent("resolve", TICKET_SUFFIX)
+class PagerAction(Enum):
+    """What a message does in a pager, apart from closing the keys whose services have recovered."""
 
-EVENTS: Mapping[tuple[PageState, PagerSignal], tuple[PagerEvent, ...]] = MappingProxyType(
+    OPEN_PAGE = auto()
+    """Open a new key, which wakes somebody."""
+    REPEAT_PAGE = auto()
+    """Trigger a key that is open, which wakes nobody."""
+    UPDATE_PAGE = auto()
+    OPEN_TICKET = auto()
+    LEAVE_TRACE = auto()
+    """Open a ticket and close it at once."""
+    NOTHING = auto()
+
+
+ACTIONS: Mapping[tuple[PageState, PagerSignal], PagerAction] = MappingProxyType(
     {
-        (PageState.CLOSED, PagerSignal.PAGE): (OPEN_PAGE,),
-        (PageState.CLOSED, PagerSignal.PAGE_FOR_KNOWN_FAILURE): (OPEN_PAGE,),
+        (PageState.CLOSED, PagerSignal.PAGE): PagerAction.OPEN_PAGE,
+        (PageState.CLOSED, PagerSignal.PAGE_FOR_KNOWN_FAILURE): PagerAction.OPEN_PAGE,
         # The pager would otherwise show an all-clear while the service fails.
-        (PageState.CLOSED, PagerSignal.RETURN): (OPEN_PAGE,),
+        (PageState.CLOSED, PagerSignal.RETURN): PagerAction.OPEN_PAGE,
         # An update for a key that is not open would open it, and wake somebody.
-        (PageState.CLOSED, PagerSignal.NEWS): (),
-        (PageState.CLOSED, PagerSignal.NO_NEWS): (),
-        (PageState.CLOSED, PagerSignal.TICKET): (OPEN_TICKET,),
-        # This leaves a trace of the outage, and wakes nobody.
-        (PageState.CLOSED, PagerSignal.MISSED_OUTAGE): (OPEN_TICKET, CLOSE_TICKET),
-        # A trigger for an open alert wakes nobody, and somebody may have acknowledged that alert in the pager. So the
-        # alert is closed and opened again.
-        (PageState.OPEN, PagerSignal.PAGE): (CLOSE_PAGE, OPEN_PAGE),
-        # Somebody was woken for this failure already, so a trigger that wakes nobody is enough.
-        (PageState.OPEN, PagerSignal.PAGE_FOR_KNOWN_FAILURE): (OPEN_PAGE,),
-        (PageState.OPEN, PagerSignal.RETURN): (UPDATE_PAGE,),
-        (PageState.OPEN, PagerSignal.NEWS): (UPDATE_PAGE,),
-        (PageState.OPEN, PagerSignal.NO_NEWS): (),
-        (PageState.OPEN, PagerSignal.TICKET): (OPEN_TICKET,),
-        (PageState.OPEN, PagerSignal.MISSED_OUTAGE): (OPEN_TICKET, CLOSE_TICKET),
+        (PageState.CLOSED, PagerSignal.NEWS): PagerAction.NOTHING,
+        (PageState.CLOSED, PagerSignal.NO_NEWS): PagerAction.NOTHING,
+        (PageState.CLOSED, PagerSignal.TICKET): PagerAction.OPEN_TICKET,
+        (PageState.CLOSED, PagerSignal.MISSED_OUTAGE): PagerAction.LEAVE_TRACE,
+        # Somebody may have acknowledged the open page in the pager, so only another key is sure to wake them.
+        (PageState.OPEN, PagerSignal.PAGE): PagerAction.OPEN_PAGE,
+        (PageState.OPEN, PagerSignal.PAGE_FOR_KNOWN_FAILURE): PagerAction.REPEAT_PAGE,
+        (PageState.OPEN, PagerSignal.RETURN): PagerAction.UPDATE_PAGE,
+        (PageState.OPEN, PagerSignal.NEWS): PagerAction.UPDATE_PAGE,
+        (PageState.OPEN, PagerSignal.NO_NEWS): PagerAction.NOTHING,
+        (PageState.OPEN, PagerSignal.TICKET): PagerAction.OPEN_TICKET,
+        (PageState.OPEN, PagerSignal.MISSED_OUTAGE): PagerAction.LEAVE_TRACE,
     }
 )
-"""The events for each state and signal.
-
-A message that ends the destination's last open alert does not use this table. It closes whichever keys are open.
-"""
 
 
-def pager_events(
+def pager_action(
     record: Record, kind: NotificationKind, reason: str, steps: Steps, alerts: Mapping[str, AlertStatus]
-) -> tuple[PagerEvent, ...]:
-    """Return the pager events for a message of this ``kind`` and ``reason``.
+) -> PagerAction:
+    """Return what a message of this ``kind`` and ``reason`` does in a pager.
 
     ``record`` is what the pager was told before. ``steps`` says, for each service, what the message tells the pager.
     """
@@ -92,30 +92,17 @@ def pager_events(
     if not still_open:
         # Nothing stays open, so this message is normally an all-clear. But if the pager knew of no open alert
         # (``record.open`` is empty), a ticket reports an outage that began and ended without the pager hearing of it.
-        if record.open or kind != "ticket":
-            return close_all(record.held)
-        signal = PagerSignal.MISSED_OUTAGE
+        was_missed = kind == "ticket" and not record.open
+        signal = PagerSignal.MISSED_OUTAGE if was_missed else PagerSignal.NO_NEWS
     elif kind == "ticket":
         signal = PagerSignal.TICKET
     elif kind == "update":
         signal = _signal_of_update(reason, [alerts[service] for service in still_open])
     else:
         signal = _signal_of_page(record, steps, alerts)
-    state = PageState.OPEN if PAGE_SUFFIX in record.held else PageState.CLOSED
-    return EVENTS[state, signal]
-
-
-def close_all(held: tuple[str, ...]) -> tuple[PagerEvent, ...]:
-    """Return the events that close the pager's open alerts, whose suffixes are ``held``."""
-    return tuple(PagerEvent("resolve", suffix) for suffix in held)
-
-
-def held_after(held: tuple[str, ...], events: tuple[PagerEvent, ...]) -> tuple[str, ...]:
-    """Return the suffixes of a pager's open alerts after these events."""
-    is_open = dict.fromkeys(held, True)
-    for event in events:
-        is_open[event.suffix] = event.action != "resolve"
-    return tuple(suffix for suffix in is_open if is_open[suffix])
+    has_open_page = any(suffix != TICKET_SUFFIX for suffix in record.held)
+    state = PageState.OPEN if has_open_page else PageState.CLOSED
+    return ACTIONS[state, signal]
 
 
 def _signal_of_update(reason: str, open_alerts: list[AlertStatus]) -> PagerSignal:
@@ -129,10 +116,13 @@ def _signal_of_update(reason: str, open_alerts: list[AlertStatus]) -> PagerSigna
 
 
 def _signal_of_page(record: Record, steps: Steps, alerts: Mapping[str, AlertStatus]) -> PagerSignal:
-    """Return PAGE if the message pages for any failure for which the pager has not woken somebody yet."""
+    """Return PAGE if the message pages for anything for which the pager has not woken somebody yet."""
     for service, step in steps.items():
         told = record.open_alert(service)  # what the pager knows of this service's open alert, if it has one
         has_own_page = step.kind == "trigger"
+        # Any reason other than a lasting return, such as the end of a mute, is news even if the failure is known.
+        if has_own_page and step.reason != STAYS_DOWN:
+            return PagerSignal.PAGE
         # A page also lists the services whose return has had only an update so far, so it is their page too.
         is_unpaged_return = told is not None and told.stage == "returned" and step.stays_open
         if (has_own_page or is_unpaged_return) and not _has_woken_for(record, alerts[service]):
@@ -141,11 +131,7 @@ def _signal_of_page(record: Record, steps: Steps, alerts: Mapping[str, AlertStat
 
 
 def _has_woken_for(record: Record, alert: AlertStatus) -> bool:
-    """Return whether the pager's alert was opened for this very failure, so that nobody has to be woken again."""
+    """Return whether one of the pager's keys was opened for this very failure."""
     told = record.open_alert(alert.service)
-    # woken_for is the service's count of returns when the pager's alert was opened. Another count is another failure.
-    if told is None or told.woken_for != alert.returns:
-        return False
-    # Somebody who has acknowledged a return knows that it may last, and is not woken again when it does (STAYS_DOWN).
-    # Any other page after an acknowledgement must wake them.
-    return told.stage != "acknowledged" or alert.reason == STAYS_DOWN
+    # woken_for is the service's count of returns when the key was opened. Another count is another failure.
+    return told is not None and told.woken_for == alert.returns

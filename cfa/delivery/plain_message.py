@@ -5,34 +5,54 @@ as little code as possible. Its message shows the whole incident, not only the d
 that has not been announced yet always gets a new page, even where the normal rules would send only an update.
 """
 
-from cfa.delivery.pager import OPEN_PAGE, close_all
+from dataclasses import replace
+
 from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.notification import PAGE_SUFFIX, Notification, NotificationKind, Reported
-from cfa.messages.labels import alert_labels
+from cfa.incidents.notification import Notification, NotificationKind, PagerEntry, PagerEvent, Reported, page_suffix
+from cfa.messages.labels import alert_labels, page_labels
 
 
 def plain_message(context: PlanningContext) -> Notification | None:
     """Return a page if the destination lacks one, or the end of an incident that it has heard of, or else None."""
-    incident = context.tracked.incident
     record = context.record
     paging = _paging_alerts(context)
     announced = {told.service for told in record.open if told.stage != "ticket"}
-
-    kind: NotificationKind
-    held: tuple[str, ...]  # the alerts that a pager, such as PagerDuty, has open afterwards, by their key's suffix
     if any(alert.service not in announced for alert in paging):
-        kind = "trigger"
-        # A trigger for an open alert wakes nobody, so the pager's old alerts are closed first.
-        events = (*close_all(record.held), OPEN_PAGE)
-        held = (PAGE_SUFFIX,)
-    elif record.open and incident.state == "closed":
-        kind = "resolve"
-        events = close_all(record.held)
-        held = ()
-    else:
-        return None
+        return _page(context, paging)
+    if record.open and context.tracked.incident.state == "closed":
+        return replace(
+            _message(context, "resolve"),
+            events=tuple(PagerEvent("resolve", suffix) for suffix in record.held),
+            ended=tuple(entry for entry in record.open_entries if entry.labels),
+        )
+    return None
 
+
+def _page(context: PlanningContext, paging: list[AlertStatus]) -> Notification:
+    """Return a page that opens a new key in a pager, with one set of labels for all of these alerts."""
+    record = context.record
+    page_keys = record.page_keys + 1
+    suffix = page_suffix(page_keys)
+    labels = page_labels(context.tracked.incident, context.region, page_keys)
+    told = []
+    for alert in paging:
+        earlier_entries = [entry for entry in record.open_entries if entry.service == alert.service]
+        entries = (*earlier_entries, PagerEntry(alert.service, suffix, labels))
+        told.append(Reported(alert.service, "page", context.now, alert.pages, alert.changes, entries=entries))
+    return replace(
+        _message(context, "trigger"),
+        announces=tuple(alert.service for alert in paging),
+        events=(PagerEvent("trigger", suffix),),
+        told=tuple(told),
+        held=(*record.held, suffix),
+        page_keys=page_keys,
+    )
+
+
+def _message(context: PlanningContext, kind: NotificationKind) -> Notification:
+    incident = context.tracked.incident
+    record = context.record
     return Notification(
         incident=incident,
         notify=kind,
@@ -41,10 +61,7 @@ def plain_message(context: PlanningContext) -> Notification | None:
         at=context.at,
         reason=incident.closed_reason or incident.reason,
         labels=record.last.labels if record.last else alert_labels(incident, context.region),
-        announces=tuple(alert.service for alert in paging),
-        events=events,
-        told=tuple(Reported(alert.service, "page", context.now, alert.pages, alert.changes) for alert in paging),
-        held=held,
+        page_keys=record.page_keys,
     )
 
 

@@ -170,7 +170,7 @@ class Planner:
     def _is_worth_sending(self, message: Notification, incident: Incident) -> bool:
         # A pager, such as PagerDuty, is sent only the events that open, update or close its alerts.
         if message.destination in self.routes.pagers:
-            return bool(message.events)
+            return bool(message.events or message.ended)
         # Something that happened once, such as the repair of a database, needs no all-clear.
         is_single_event = incident.trouble is not None and incident.trouble.is_event
         return not (is_single_event and message.is_end)

@@ -6,7 +6,7 @@ from typing import Self
 
 from msgspec.structs import replace
 
-from cfa.incidents.notification import Notification, Reported
+from cfa.incidents.notification import Notification, PagerEntry, Reported
 from fivenines_core.wire.marks import NEVER
 
 
@@ -19,10 +19,9 @@ class Record:
     counts: Counter[str] = field(default_factory=Counter)
     """The sequence number of the destination's latest notification of each kind, such as ``update``."""
     held: tuple[str, ...] = ()
-    """The alerts that a pager, such as PagerDuty, has open: one for the incident's page, one for its ticket, or both.
-
-    Each is given by the suffix that follows the incident's id in the pager's key for that alert.
-    """
+    """The keys that a pager, such as PagerDuty, has open, each as the suffix that follows the incident's id."""
+    page_keys: int = 0
+    """How many keys for pages the incident has had in the pager."""
     last: Notification | None = None
     """The latest notification to the destination."""
     sent_at: float = NEVER
@@ -39,12 +38,19 @@ class Record:
             each.service: replace(each, at=min(each.at, now), reminded_at=min(each.reminded_at, now))
             for each in last.told
         }
-        return cls(told=told, counts=counts, held=last.held, last=last, sent_at=min(last.at, now))
+        return cls(
+            told=told, counts=counts, held=last.held, page_keys=last.page_keys, last=last, sent_at=min(last.at, now)
+        )
 
     @property
     def open(self) -> list[Reported]:
         """The alerts whose end the destination has yet to hear."""
         return [told for told in self.told.values() if told.is_open]
+
+    @property
+    def open_entries(self) -> list[PagerEntry]:
+        """The entries that a pager has for the alerts in ``open``."""
+        return [entry for told in self.open for entry in told.entries]
 
     def open_alert(self, service: str) -> Reported | None:
         """Return what the destination knows of a service's alert, or None unless that alert is in ``open``."""
@@ -56,5 +62,6 @@ class Record:
         self.told = {told.service: told for told in message.told}
         self.counts[message.notify] = message.n
         self.held = message.held
+        self.page_keys = message.page_keys
         self.last = message
         self.sent_at = now

@@ -59,6 +59,7 @@ class Routes:
         self.escalations = escalations
         self.addresses = {name: settings.address for name, settings in configured.items()}
         self.pagers = {name for name, settings in configured.items() if settings.traits.reader == "pager"}
+        self.alertmanagers = {name for name, settings in configured.items() if settings.kind == "alertmanager"}
 
         self._first_name_by_address: dict[str, str] = {}
         self.aliases: dict[str, str] = {}

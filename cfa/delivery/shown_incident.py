@@ -57,8 +57,8 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
             continue
         if step.kind:
             is_shown = True
-        elif kind == "trigger":
-            # Besides its news, a page names only what fails now.
+        elif kind == "trigger" and not context.is_for_alertmanager:
+            # Besides its news, a page names only what fails now. Alertmanager is sent every open alert each time.
             is_shown = step.stays_open and alert.is_firing_unmuted and context.is_failing(incident, service)
         else:
             has_ended_earlier = step.told is not None and alert.phase == "ended"

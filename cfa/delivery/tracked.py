@@ -68,3 +68,8 @@ class PlanningContext:
     routes: Routes
     inventory: Inventory
     region: str
+
+    @property
+    def is_for_alertmanager(self) -> bool:
+        """True if the destination is an Alertmanager, which gets one alert for each service and routes them itself."""
+        return self.destination in self.routes.alertmanagers

@@ -299,9 +299,8 @@ class DestinationWorker:
                 deliveries.create_task(self._resend(notification, now))
 
     async def _resend(self, notification: Notification, now: float) -> None:
-        # A notification's events open, update or close the receiver's alert. Only the last event is repeated, because
-        # closing the alert and opening it again would wake somebody at each resend.
-        repeated = replace(notification, events=notification.events[-1:])
+        # Only the state of the alerts is repeated. The events could open an alert again that has ended.
+        repeated = replace(notification, events=())
         try:
             await self._send([repeated])
         except DeliveryFailed:

@@ -1,7 +1,7 @@
 """Define a notification (one message about an incident to one destination) and its delivery states (pure).
 
 A *destination* is a receiver of notifications, such as a mailbox or a pager. An *alert* is one service's problem within
-an incident, so one notification can be about several alerts. A *pager*, such as PagerDuty, keeps entries of its own,
+an incident, so one notification can be about several alerts. A *pager*, such as PagerDuty, keeps alerts of its own,
 which fivenines opens, updates and resolves by a *key*: the incident's id followed by a suffix.
 
 This module only defines the records. :mod:`cfa.delivery` fills them in and reads them.
@@ -40,8 +40,9 @@ JOINED = "joined"
 FOLLOWS = "follows"
 """The reason of an update that says that a service fails because a service that it needs is down."""
 
-PAGE_SUFFIX = ""
-"""The suffix of a page's key in a pager. It is empty, so the key is just the incident's id."""
+FIRST_PAGE_SUFFIX = ""
+"""The suffix of the key of an incident's first page in a pager. It is empty, so the key is just the incident's id."""
+_LATER_PAGE_PREFIX = ".page-"
 TICKET_SUFFIX = ".ticket"
 """The suffix of a ticket's key.
 
@@ -52,6 +53,28 @@ UNANSWERED_SECONDS = 5.0
 """The time after which an unanswered notification counts as undelivered. It is not resent: it may have arrived."""
 ABANDON_AFTER_SECONDS = 24 * 3600.0
 """The age at which an undelivered notification is abandoned, unless it is the page of an open incident."""
+
+
+def page_suffix(number: int) -> str:
+    """Return the suffix of the key of an incident's page in a pager, counted from 1.
+
+    Each page has its own key, because a pager wakes nobody for a key that is already open.
+    """
+    return FIRST_PAGE_SUFFIX if number == 1 else f"{_LATER_PAGE_PREFIX}{number}"
+
+
+def page_number(suffix: str) -> int:
+    """Return the number of the page whose key has this suffix."""
+    return 1 if suffix == FIRST_PAGE_SUFFIX else int(suffix.removeprefix(_LATER_PAGE_PREFIX))
+
+
+class PagerEntry(msgspec.Struct, frozen=True):
+    """One service under one key of a pager. The key stays open for as long as it has an entry."""
+
+    service: str
+    suffix: str
+    labels: dict[str, str] = {}
+    """The labels by which Alertmanager knows the entry, which never change. Other destinations need none."""
 
 
 class Reported(msgspec.Struct, frozen=True):
@@ -80,6 +103,8 @@ class Reported(msgspec.Struct, frozen=True):
     """The time of the latest reminder, on the clock for waiting."""
     page_sent_at: float = NEVER
     """The time of the alert's page on the ordinary clock. Alerts that share one page have the same value."""
+    entries: tuple[PagerEntry, ...] = ()
+    """The keys under which a pager has the alert, the oldest first: its ticket's, and one for each of its pages."""
 
     @property
     def is_open(self) -> bool:
@@ -98,10 +123,10 @@ class Reported(msgspec.Struct, frozen=True):
 
 
 class PagerEvent(NamedTuple):
-    """A change to one entry in a pager. The entry's key is the incident's id followed by ``suffix``."""
+    """A change to one key in a pager. The key is the incident's id followed by ``suffix``."""
 
     action: Literal["trigger", "update", "resolve"]
-    suffix: str = PAGE_SUFFIX
+    suffix: str = FIRST_PAGE_SUFFIX
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,7 +146,7 @@ class Notification:
     at: float
     reason: str
     labels: dict[str, str]
-    """These stay the same from trigger to resolve, because receivers such as Alertmanager know an alert by them."""
+    """These stay the same from trigger to resolve, because the receiver of a webhook may know an alert by them."""
     title: str = ""
     """This stays the same too, because mail clients group messages by their subject."""
     only: tuple[str, ...] = ()
@@ -148,7 +173,11 @@ class Notification:
     told: tuple[Reported, ...] = ()
     """What the destination knows of each alert afterwards."""
     held: tuple[str, ...] = ()
-    """The suffixes of the keys that are open in the pager after this message."""
+    """The suffixes of the keys that are open in the pager after this message, the oldest first."""
+    page_keys: int = 0
+    """How many keys for pages the incident has had in the pager, this message's included."""
+    ended: tuple[PagerEntry, ...] = ()
+    """The entries with labels that this message ends."""
     is_from_older_release: bool = False
     """True if ``events``, ``told`` and ``held`` were inferred when it was loaded, because it was stored without them."""
     link: str = field(default="", repr=False)

@@ -41,3 +41,20 @@ def alert_labels(incident: Incident, region: str) -> dict[str, str]:
         "incident": incident.id,
         **({"test": "true"} if incident.is_test else {}),
     }
+
+
+def page_labels(incident: Incident, region: str, page_number: int, cause: str | None = None) -> dict[str, str]:
+    """Return the labels of the alert in Alertmanager for one page and, if the incident is narrowed to it, one service.
+
+    Alertmanager notices only labels that it does not have yet. So a later page, and a later outage of a service under
+    the same page, have their number as a label. ``cause`` is a service in the same page that this one needs.
+    """
+    labels = alert_labels(incident, region)
+    if page_number > 1:
+        labels["page"] = str(page_number)
+    earlier_outages = max((len(part.earlier) for part in incident.affected), default=0)
+    if earlier_outages:
+        labels["outage"] = str(earlier_outages + 1)
+    if cause:
+        labels["caused_by"] = cause
+    return labels

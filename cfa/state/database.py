@@ -66,7 +66,7 @@ CREATE TABLE IF NOT EXISTS snapshots (
     judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
-PRAGMA user_version = 5;
+PRAGMA user_version = 6;
 """
 _LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;

@@ -1,21 +1,32 @@
-"""Decode a stored notification, and complete one that release 7a433890 or an earlier one stored (pure).
+"""Decode a stored notification, and complete one that an earlier release stored (pure).
 
-Those releases did not record what a message does in a pager, or what the destination knows afterwards.
+Release 7a433890 and those before it did not record what a message does in a pager, or what the destination knows
+afterwards. Release 85ce5e7f had one key in a pager for all pages of an incident, and one alert in Alertmanager.
 """
 
 from dataclasses import replace
 
 import msgspec
 
+from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import alerts_of
-from cfa.incidents.notification import PAGE_SUFFIX, REMINDER, TICKET_SUFFIX, Notification, PagerEvent, Reported, Stage
+from cfa.incidents.notification import (
+    FIRST_PAGE_SUFFIX,
+    REMINDER,
+    TICKET_SUFFIX,
+    Notification,
+    PagerEntry,
+    PagerEvent,
+    Reported,
+    Stage,
+)
 from fivenines_core.wire.marks import NEVER
 
 _HELD_AFTER: dict[Stage, tuple[str, ...]] = {
     # These releases sent a ticket under either key, so its end must close both.
-    "ticket": (PAGE_SUFFIX, TICKET_SUFFIX),
-    "page": (PAGE_SUFFIX,),
-    "acknowledged": (PAGE_SUFFIX,),
+    "ticket": (FIRST_PAGE_SUFFIX, TICKET_SUFFIX),
+    "page": (FIRST_PAGE_SUFFIX,),
+    "acknowledged": (FIRST_PAGE_SUFFIX,),
     "returned": (),
     "resolved": (),
 }
@@ -26,31 +37,48 @@ def decode_notification(body: bytes) -> Notification:
     stored = msgspec.json.decode(body)
     if stored.get("events") is None:
         return complete_older(msgspec.convert(stored | {"events": []}, Notification))
-    return msgspec.convert(stored, Notification)
+    notification = msgspec.convert(stored, Notification)
+    return notification if "page_keys" in stored else _with_entries(notification)
 
 
 def complete_older(notification: Notification) -> Notification:
     """Return a notification with the ``events``, ``told`` and ``held`` that follow from its kind and its incident."""
     stage = _stage_after(notification)
-    return replace(
+    completed = replace(
         notification,
         events=_pager_events(notification),
         told=_told_after(notification, stage),
         held=_HELD_AFTER[stage],
         is_from_older_release=True,
     )
+    return _with_entries(completed)
+
+
+def _with_entries(notification: Notification) -> Notification:
+    """Return a notification whose open alerts are under the key and the labels that its release has sent."""
+    told = []
+    for each in notification.told:
+        suffix = TICKET_SUFFIX if each.stage == "ticket" else FIRST_PAGE_SUFFIX
+        is_held = each.is_open and suffix in notification.held
+        entries = (PagerEntry(each.service, suffix, notification.labels),) if is_held else ()
+        told.append(msgspec.structs.replace(each, entries=entries))
+
+    own_suffix = TICKET_SUFFIX if notification.notify == "ticket" else FIRST_PAGE_SUFFIX
+    ended = (PagerEntry(WHOLE_INCIDENT, own_suffix, notification.labels),) if notification.is_end else ()
+    has_used_page_key = FIRST_PAGE_SUFFIX in notification.held or notification.notify == "resolve"
+    return replace(notification, told=tuple(told), page_keys=1 if has_used_page_key else 0, ended=ended)
 
 
 def _pager_events(notification: Notification) -> tuple[PagerEvent, ...]:
     if notification.is_end:
-        return PagerEvent("resolve", PAGE_SUFFIX), PagerEvent("resolve", TICKET_SUFFIX)
+        return PagerEvent("resolve", FIRST_PAGE_SUFFIX), PagerEvent("resolve", TICKET_SUFFIX)
     if notification.notify == "ticket":
         return (PagerEvent("trigger", TICKET_SUFFIX),)
     if notification.notify == "trigger":
-        return (PagerEvent("trigger", PAGE_SUFFIX),)
+        return (PagerEvent("trigger", FIRST_PAGE_SUFFIX),)
     if notification.reason == REMINDER or notification.incident.paged_at is None:
         return ()
-    return (PagerEvent("update", PAGE_SUFFIX),)
+    return (PagerEvent("update", FIRST_PAGE_SUFFIX),)
 
 
 def _stage_after(notification: Notification) -> Stage:

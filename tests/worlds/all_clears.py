@@ -71,18 +71,15 @@ def _false_all_clear(truth: Truth, destination: Destination, belief: Belief) -> 
 
 def _may_end_early(truth: Truth, pager: Destination, service: Service, outage: Event, ending: Message) -> bool:
     """Return whether the end of a pager's alert says nothing about this outage."""
-    renewed_by = truth.delivered_by(pager, ending.at)
-    is_renewed = (
-        truth.believes(pager, service, renewed_by)
-        or truth.naming(pager, service, ending.at, renewed_by)
-        or renewed_by > min(outage.end, truth.world.seconds)
-        or any(
-            each.kind == "page" and each.key == ending.key and ending.at <= each.at <= ending.at + SLACK
-            for each in truth.messages[pager.name]
-        )
+    # The messages that have waited for a pager may arrive in another order.
+    paged_by = truth.delivered_by(pager, ending.at)
+    has_other_page = (
+        truth.believes(pager, service, paged_by)
+        or truth.naming(pager, service, ending.at, paged_by)
+        or paged_by > min(outage.end, truth.world.seconds)
     )
     return (
-        truth.allows(Allowance.RENEWED_ALERT, is_renewed)
+        truth.allows(Allowance.IN_ANOTHER_PAGE, has_other_page)
         or truth.allows(Allowance.RESTORE_FORGETS, truth.acts(("restore",), outage.at, ending.at))
         or truth.allows(Allowance.NEVER_IN_THE_ALERT, truth.is_surely_muted(service, outage.at, ending.at))
     )

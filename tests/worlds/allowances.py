@@ -41,7 +41,7 @@ class Allowance(Enum):
 
     # --- All-clears ---
     NAMED_EARLY = "A page also names failures that are still too short. They get no all-clear of their own."
-    RENEWED_ALERT = "A pager's alert is resolved and triggered again to wake somebody for a further failure."
+    IN_ANOTHER_PAGE = "A pager's alert may mention a service that has a page of its own, and does not wait for it."
     NEVER_IN_THE_ALERT = "A pager's alert ends with the outages that paged, not with one that was muted throughout."
     INTERMITTENT = "Failures between successes end only after a longer time without one, up to a day."
     WATCHED_RETURN = "A pager's alert stays open while a return in it is watched for ten minutes."

@@ -23,7 +23,7 @@ RULES = (
     *("needless_separate", "duplicate"),
     # The requests that destinations get.
     *("stray_resolve", "ticket_key", "acknowledged_for_all", "destination_retry_after"),
-    *("alertmanager_page", "alertmanager_service"),
+    "alertmanager_page",
     # The requests that services get.
     *("request_rate", "retries", "retry_after", "planned_probe", "first_probe", "outdated_probe"),
     # Downtime.

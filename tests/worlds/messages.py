@@ -3,14 +3,17 @@
 import base64
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
+from math import inf
 
 from tests.worlds.record import Record, Request
 
 HEADINGS = {"PAGE": "page", "UPDATE": "update", "REMINDER": "reminder", "RESOLVED": "resolved", "TICKET": "ticket"}
 NOBODY: frozenset[str] = frozenset()
+GROUP_BY = ("incident", "severity", "page")
 
 
 @dataclass(frozen=True)
@@ -154,29 +157,60 @@ def _pagerduty(record: Record, requests: list[Request]) -> Iterator[Message]:
 
 
 def _alertmanager(record: Record, requests: list[Request]) -> Iterator[Message]:
-    """Alertmanager knows an alert by its labels, and drops it at ``endsAt``. Its clock is that of fivenines."""
-    firing, known = {}, set()
+    """Alertmanager knows an alert by its labels, and drops it at ``endsAt``. Its clock is that of fivenines.
+
+    It groups alerts as the manual recommends, and its receiver takes each group for one alert. A page is about the
+    services in its alerts' labels, because routes see nothing else.
+    """
+    firing: dict[str, dict[str, tuple[float, Message]]] = defaultdict(dict)
 
     def expire(at: float) -> Iterator[Message]:
-        for key, (ends_at, message) in list(firing.items()):
+        for group, alerts in firing.items():
+            ends_at, message = max(alerts.values(), key=lambda alert: alert[0], default=(inf, None))
+            firing[group] = {labels: alert for labels, alert in alerts.items() if alert[0] >= at}
             if ends_at < at:
-                del firing[key]
-                yield Message(ends_at, message.destination, "expired", key)
+                yield Message(ends_at, message.destination, "expired", group)
 
     for request in requests:
         yield from expire(request.at)
+        was_firing = {group for group, alerts in firing.items() if alerts}
+        touched = {}
         for alert in json.loads(request.body):
-            key = " ".join(value for _, value in sorted(alert["labels"].items()))
+            labels = alert["labels"]
+            group = " ".join(labels[name] for name in GROUP_BY if name in labels)
+            identity = json.dumps(labels, sort_keys=True)
             seconds = datetime.fromisoformat(alert["endsAt"]).timestamp() - request.clock
-            message = _read(record, request, alert["annotations"]["description"], alert["generatorURL"])
-            message = replace(message, key=key, is_ticket=alert["labels"]["severity"] != "page")
-            _, previous = firing.pop(key, (0.0, None))
+            touched[group] = None
             if seconds > 1.0:
-                firing[key] = request.at + seconds, message
-                known.add(key)
-                kind = "update" if previous else "ticket" if message.is_ticket else "page"
-                yield replace(message, kind=kind, remark="the same alert" if previous else "")
-            elif previous or key not in known:
-                known.add(key)
-                yield Message(request.at, request.destination, "resolved" if previous else "stray", key)
+                firing[group][identity] = request.at + seconds, _read_alert(record, request, alert)
+            else:
+                firing[group].pop(identity, None)
+        for group in touched:
+            messages = [message for _, message in firing[group].values()]
+            if messages:
+                yield _as_one(messages, group, request.at, is_new=group not in was_firing)
+            elif group in was_firing:
+                yield Message(request.at, request.destination, "resolved", group)
     yield from expire(record.world.seconds)
+
+
+def _read_alert(record: Record, request: Request, alert: dict) -> Message:
+    message = _read(record, request, alert["annotations"]["description"], alert["generatorURL"])
+    if alert["labels"]["severity"] != "page":
+        return replace(message, is_ticket=True)
+    failing = message.failing & {alert["labels"].get("service")}
+    return replace(message, failing=failing, is_ticket=False, is_vague=False)
+
+
+def _as_one(alerts: list[Message], group: str, at: float, *, is_new: bool) -> Message:
+    """Return the message that stands for the firing alerts of a group."""
+    opening = "ticket" if alerts[0].is_ticket else "page"
+    return replace(
+        alerts[0],
+        at=at,
+        key=group,
+        kind=opening if is_new else "update",
+        failing=NOBODY.union(*(each.failing for each in alerts)),
+        text="\n".join(each.text for each in alerts),
+        remark="" if is_new else "the same group",
+    )

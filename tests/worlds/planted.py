@@ -44,9 +44,9 @@ FAULTS = {
         "not any(each.is_acknowledged for each in tracked.alerts.values())",
     ),
     "a_pager_is_not_woken_again": Fault(
-        "cfa.delivery.pager:pager_events",
-        "EVENTS[state, signal]",
-        "EVENTS[state, signal][-1:]",
+        "cfa.delivery.pager_keys:change_in_pager",
+        "page_keys += 1",
+        "page_keys = 1",
     ),
     "a_follower_relies_on_another_teams_page": Fault(
         "cfa.delivery.facts:_facts_of",
@@ -80,8 +80,8 @@ FAULTS = {
     ),
     "a_second_return_wakes_no_pager": Fault(
         "cfa.delivery.pager:_has_woken_for",
-        "told.woken_for != alert.returns",
-        "told.woken_for is None",
+        "told.woken_for == alert.returns",
+        "told.woken_for is not None",
     ),
     "a_jobs_second_return_is_not_held": Fault(
         "cfa.detectors.jobs.detector:JobDetector._follow",

@@ -61,35 +61,28 @@ def ignored_retry_after(truth: Truth, destination: Destination) -> Iterator[Viol
 
 
 def unnoticed_by_alertmanager(truth: Truth, alertmanager: Destination) -> Iterator[Violation]:
-    """Yield a violation for each page, and each further service in one, that Alertmanager passes on to nobody.
+    """Yield a violation for each page that Alertmanager passes on to nobody.
 
-    It knows an alert only by its labels. It looks at a new one at once, and from then on once in each
-    ``group_interval``. It notifies only if the alert has begun or ended since it last looked.
+    It looks at a new group of alerts at once, and from then on once in each ``group_interval``. It notifies only if an
+    alert has begun or ended since it last looked.
     """
-    messages = [each for each in truth.messages[alertmanager.name] if each.kind != "stray" and not each.is_ticket]
-    for labels in dict.fromkeys(each.key for each in messages):
-        yield from _unnoticed(truth, alertmanager, [each for each in messages if each.key == labels])
+    messages = [each for each in truth.messages[alertmanager.name] if not each.is_ticket]
+    for group in dict.fromkeys(each.key for each in messages):
+        yield from _unnoticed(truth, alertmanager, [each for each in messages if each.key == group])
 
 
 def _unnoticed(truth: Truth, alertmanager: Destination, messages: list[Message]) -> Iterator[Violation]:
     name, interval = alertmanager.name, alertmanager.group_interval
     notified_at, forgotten_at = 0.0, -inf
-    announced: set[str] = set()
     for message in messages:
         if message.kind in ENDINGS:
             forgotten_at = notified_at + interval * ceil((message.at - notified_at) / interval)
         elif message.kind == "page":
             is_new = forgotten_at < message.at
+            if is_new:
+                notified_at = message.at
+            # A backup brings back an alert that has ended since, with the labels that it had.
+            is_new = is_new or truth.allows(Allowance.RESTORE_FORGETS, truth.acts(("restore",), until=message.at))
             text = f"{name} tells nobody of a page, because it has not seen the end of the last one with these labels"
             yield from truth.check(is_new, Violation(message.at, "alertmanager_page", text, destination=name))
-            if is_new:
-                notified_at, announced = message.at, set()
-            announced |= message.failing
             forgotten_at = inf
-        else:
-            for service in sorted(message.failing):
-                if alertmanager.serves(truth.services[service]):
-                    text = f"{name} tells nobody that {service} fails too, because the alert's labels are the same"
-                    violation = Violation(message.at, "alertmanager_service", text, service, name)
-                    yield from truth.check(service in announced, violation)
-            announced |= message.failing

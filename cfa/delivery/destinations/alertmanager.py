@@ -1,13 +1,20 @@
-"""Send notifications to Prometheus Alertmanager (API v2), to use its grouping, routing and silences (shell)."""
+"""Send notifications to Prometheus Alertmanager (API v2), to use its grouping, routing and silences (shell).
 
+It gets one alert for each service and page, so that it can route by service and notices every page.
+"""
+
+from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
-from cfa.delivery.destinations.alert import build_alert
+from cfa.delivery.destinations.alert import build_alert, fingerprint
 from cfa.delivery.destinations.http import JsonPoster
-from cfa.incidents.notification import Notification
+from cfa.incidents.notification import Notification, PagerEntry
 from cfa.messages.message import MessageContext
+from cfa.messages.narrowing import narrowed
 
 ALERTS = "/api/v2/alerts"
 RESEND_SECONDS = 60.0
@@ -27,21 +34,49 @@ class AlertmanagerDestination:
         self._poster = JsonPoster(url, access, ALERTS)
 
     async def send(self, notification: Notification, now: float) -> None:
-        """Open, extend or end the notification's alert. Raises ``DeliveryFailed``.
+        """Send the incident's open alerts, and end those that are over. Raises ``DeliveryFailed``.
 
-        A notification lists the ``events`` that it causes in a pager, such as "resolve, then trigger" for a second
-        page. Each becomes one request, which sets the alert's end: in the past to resolve it, or else in the future.
+        An alert's end is in the future while it is open, and in the past to resolve it.
         """
+        open_until = now + ENDS_AHEAD_SECONDS
         ended_at = min(now, notification.incident.closed_at or now)
-        # An all-clear may have two "resolve" events, one for the incident's page and one for its earlier ticket. Both
-        # would be the same request here, so it is sent once. The ticket's alert expires, as it is no longer resent.
-        ends = [ended_at if event.action == "resolve" else now + ENDS_AHEAD_SECONDS for event in notification.events]
-        for ends_at in dict.fromkeys(ends):
-            await self._poster.post([build_alert(notification, self._context, ends_at)])
+        # Alertmanager has not heard of an alert that opens and ends in one message. It gets both, to leave a trace.
+        opened = {event.suffix for event in notification.events if event.action == "trigger"}
+        if unheard := [entry for entry in notification.ended if entry.suffix in opened and notification.is_end]:
+            await self._poster.post(self._alerts(notification, unheard, open_until))
+
+        open_entries = [entry for told in notification.told for entry in told.entries]
+        alerts = self._alerts(notification, open_entries, open_until)
+        alerts += self._alerts(notification, notification.ended, ended_at)
+        if alerts:
+            await self._poster.post(alerts)
+
+    def _alerts(
+        self, notification: Notification, entries: Iterable[PagerEntry], ends_at: float
+    ) -> list[dict[str, Any]]:
+        """Return one alert for each set of labels. The services of a ticket, for example, share theirs."""
+        entries_by_labels: dict[str, list[PagerEntry]] = {}
+        for entry in entries:
+            entries_by_labels.setdefault(fingerprint(entry.labels), []).append(entry)
+        return [build_alert(_about(notification, own), self._context, ends_at) for own in entries_by_labels.values()]
 
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._poster.close()
+
+
+def _about(notification: Notification, entries: list[PagerEntry]) -> Notification:
+    """Return the notification with the labels of these entries, and with only their services and the cause."""
+    incident = notification.incident
+    services = {entry.service for entry in entries}
+    is_failing = any(part.service in services and part.state != "recovered" for part in incident.affected)
+    shown = services | {incident.cause} if incident.cause and is_failing else services
+    own = replace(notification, incident=narrowed(incident, shown, notification.at), labels=entries[0].labels)
+    # The reason for one service's page, such as the end of its silence, is not true of the others.
+    is_about_others = notification.announces and services.isdisjoint(notification.announces)
+    if is_about_others:
+        return replace(own, notify="update", reason=incident.reason)
+    return own
 
 
 def build(name: str, settings: Destination, _config: CfaConfig, context: MessageContext) -> AlertmanagerDestination:

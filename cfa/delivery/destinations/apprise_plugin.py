@@ -28,7 +28,7 @@ from cfa.delivery.destinations.http import RESPONSE_SECONDS, SecretSource, read_
 from cfa.delivery.destinations.layout import Entry, Tone
 from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.incidents.notification import PAGE_SUFFIX
+from cfa.incidents.notification import TICKET_SUFFIX
 from cfa.messages.message import MAX_FIRST_LINE_CHARS
 from fivenines_core.io.requests_trust import system_trust
 
@@ -129,7 +129,7 @@ class Plugin:
             # an acknowledgement, so an acknowledged incident gets no updates.
             if action == "update" and incident.acknowledged_at is not None:
                 continue
-            is_urgent = suffix == PAGE_SUFFIX and not entry.notification.is_end
+            is_urgent = suffix != TICKET_SUFFIX and not entry.notification.is_end
             tone: Tone = "failure" if is_urgent else "info"
             for post in posts:
                 self._send_post(replace(post, tone=tone), dialect)

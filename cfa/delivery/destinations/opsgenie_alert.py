@@ -4,15 +4,15 @@ Every request names the alert by an alias made from the incident's id. Opsgenie 
 a repeated request opens no second alert, and no id of Opsgenie's has to be stored in order to close the alert
 (https://docs.opsgenie.com/docs/alert-api).
 
-An incident's ticket and its page have different aliases, which differ in a suffix. If a ticket later becomes a page,
-that must be a new alert, or nobody would be notified.
+An incident's ticket and each of its pages have their own aliases, which differ in a suffix. Each must be a new alert,
+or nobody would be notified.
 """
 
 import html
 from typing import Literal, NamedTuple
 
 from cfa.delivery.destinations.layout import Entry
-from cfa.incidents.notification import PAGE_SUFFIX
+from cfa.incidents.notification import TICKET_SUFFIX
 from fivenines_core.model.plain_text import shorten
 
 MAX_MESSAGE_CHARS = 130
@@ -51,7 +51,7 @@ def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
             title = _escape(entry.message.first_line, MAX_MESSAGE_CHARS)
             description = _escape(entry.message.body, MAX_DESCRIPTION_CHARS)
             # An outage that is already over must wake nobody.
-            is_urgent = suffix == PAGE_SUFFIX and not notification.is_end
+            is_urgent = suffix != TICKET_SUFFIX and not notification.is_end
             requests.append(AlertRequest("create", alias, description, title, is_urgent))
         elif action == "resolve":
             requests.append(AlertRequest("close", alias, note))

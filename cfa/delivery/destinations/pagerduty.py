@@ -1,7 +1,7 @@
 """Send notifications to PagerDuty through its Events API v2 (shell).
 
 Status 429 and 5xx are temporary failures; a rejected event (400) can succeed only after a configuration change. The
-incident id is the ``dedup_key``, so PagerDuty opens only one incident if an event is sent twice, or by both alarm
+``dedup_key`` is made from the incident's id, so PagerDuty opens only one incident if an event is sent twice, or by both alarm
 engines of a redundant pair.
 
 API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the event.
@@ -72,7 +72,7 @@ def _build_event(notification: Notification, event: PagerEvent, message: Message
     # acknowledged the incident here, the update passes that on, so that PagerDuty stops escalating.
     if action == "update":
         action = "trigger" if incident.acknowledged_at is None else "acknowledge"
-    # The suffix tells an incident's ticket from its page, so a key that is too long is cut before the suffix.
+    # The suffix tells an incident's ticket and pages apart, so a key that is too long is cut before the suffix.
     chars_before_suffix = MAX_KEY_CHARS - len(event.suffix)
     key = (dedup_prefix + incident.id)[:chars_before_suffix] + event.suffix
     body: dict[str, Any] = {

@@ -108,16 +108,22 @@ async def test_a_check_keeps_one_series_of_metrics_when_its_position_changes(tmp
             assert len(series) == len(set(series)) > 0
 
 
-async def test_a_check_that_cannot_be_prepared_changes_nothing(tmp_path):
+async def test_a_check_without_its_file_stops_no_other_and_runs_once_it_has_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(process, "RETRY_SECONDS", 0.05)
+    token = tmp_path / "token"
+
+    def unusable():
+        reports = [batch.health.report for batch in running.collector.batches if batch.health and batch.health.report]
+        return [check.check for check in reports[-1].unusable] if reports else None
+
     async with server() as site:
-        shop, blog = short(name="shop", url=f"{site.url}/shop", cadence_seconds=0.05), hourly("blog", url=site.url)
-        async with canary(tmp_path, shop) as running:
-            with pytest.raises(ValueError, match="the check db"):
-                await running.change(blog, hourly("db", url=site.url, token_file=str(tmp_path / "absent")))
-            assert running.live.current.checks == (shop,)
-            sent = len(site.requests)
-            await until(lambda: len(site.requests) > sent + 2)
+        shop = short(name="shop", url=f"{site.url}/shop", cadence_seconds=0.05)
+        api = short(name="api", url=f"{site.url}/api", cadence_seconds=0.05, token_file=str(token))
+        async with canary(tmp_path, shop, api) as running:
+            await until(lambda: unusable() == ["api"] and len(site.requests) > 2)
             assert set(paths(site)) == {"/shop"}
+            token.write_text("a" * 32)
+            await until(lambda: unusable() == [] and "/api" in paths(site))
 
 
 async def test_another_name_server_sends_no_write(tmp_path):

@@ -1,6 +1,5 @@
 about: A silence ends while the service is still down. The page is added to PagerDuty's open alert, which wakes nobody if
   it was acknowledged there.
-breaks: [a_pager_stays_quiet_after_a_mute]
 world:
   services:
   - {name: oak}

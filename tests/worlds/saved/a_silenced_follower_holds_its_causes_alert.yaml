@@ -1,6 +1,5 @@
 about: A follower joins an acknowledged alert in PagerDuty, and is silenced. Its cause recovers, but the alert stays open
   for a service that PagerDuty was never told about.
-breaks: [a_silenced_follower_holds_its_causes_alert]
 world:
   services:
   - {name: alder, address: 192.0.2.2, every: 30, within: 10}

@@ -1,6 +1,5 @@
 about: A follower fails after its cause has paged. Only the text of the alert changes, so Alertmanager tells nobody, and cannot
   route it by its service.
-breaks: [alertmanager_misses_a_further_service]
 world:
   services:
   - {name: oak}

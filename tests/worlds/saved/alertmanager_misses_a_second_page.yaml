@@ -1,6 +1,5 @@
 about: A service returns 25 s after its all-clear. Its alert has the same labels, and Alertmanager has not yet looked at the
   old one's end, so it tells nobody.
-breaks: [alertmanager_misses_a_second_page]
 world:
   services:
   - {name: oak}

@@ -1,0 +1,190 @@
+"""Work out which keys of a pager a message opens, updates and closes, and which services each holds (pure).
+
+A pager identifies its alerts by *keys*, each made of the incident's id and a *suffix*. An *entry* is one service under
+one key. A service gets an entry under the key of each page that is for it, and loses them all when it recovers. A key
+is resolved with its last entry, and is then never triggered again.
+
+For example, shop and blog share the first page. The shop then gets worse, which opens a second key with an entry for
+the shop. When the shop recovers, the second key is resolved. The first stays open for the blog.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import NamedTuple
+
+from cfa.delivery.comparison import Steps, services_still_open
+from cfa.delivery.pager import PagerAction
+from cfa.delivery.tracked import PlanningContext
+from cfa.incidents.alert_status import WHOLE_INCIDENT
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import TICKET_SUFFIX, PagerEntry, PagerEvent, Reported, page_number, page_suffix
+from cfa.messages.labels import page_labels
+from cfa.messages.narrowing import narrowed
+
+Keys = dict[str, list[str]]
+"""The suffixes of the keys that hold each service, the oldest first."""
+
+
+class PagerChange(NamedTuple):
+    """What a message does in a pager. The fields are those of a notification, and ``entries`` are by service."""
+
+    events: tuple[PagerEvent, ...]
+    held: tuple[str, ...]
+    page_keys: int
+    entries: dict[str, tuple[PagerEntry, ...]]
+    ended: tuple[PagerEntry, ...]
+
+
+def change_in_pager(
+    context: PlanningContext, action: PagerAction, steps: Steps, shown: Incident, labels: dict[str, str]
+) -> PagerChange:
+    """Return the effect of a message. ``shown`` is its incident, and ``labels`` are those of the message as a whole."""
+    record = context.record
+    held = list(record.held)
+    page_keys = record.page_keys
+    if action is PagerAction.OPEN_PAGE:
+        page_keys += 1
+        held.append(page_suffix(page_keys))
+    elif action is PagerAction.OPEN_TICKET and TICKET_SUFFIX not in held:
+        held.append(TICKET_SUFFIX)
+
+    keys = _keys_before(context, steps)
+    open_pages = _of_pages(held)
+    if open_pages and _shows_services(context, action, shown):
+        _add_to_page(context, keys, steps, open_pages[-1], action)
+    closed = _keys_to_close(held, keys)
+    held = [suffix for suffix in held if suffix not in closed]
+
+    # The resolves come last, so that the pager is never without an open alert while a service fails.
+    events = _events(action, held, keys, steps, shown) + [PagerEvent("resolve", suffix) for suffix in closed]
+    entry = partial(_entry, context, keys=keys, shown=shown, ticket_labels=labels)
+    entries = {service: tuple(entry(service, suffix) for suffix in suffixes) for service, suffixes in keys.items()}
+    if action is PagerAction.LEAVE_TRACE:
+        ended = [PagerEntry(WHOLE_INCIDENT, TICKET_SUFFIX, labels)]
+    else:
+        remaining = [each.labels for own in entries.values() for each in own]
+        ended = [each for each in record.open_entries if each.labels and each.labels not in remaining]
+    return PagerChange(tuple(events), tuple(held), page_keys, entries, tuple(ended))
+
+
+def _of_pages(suffixes: Sequence[str]) -> list[str]:
+    return [suffix for suffix in suffixes if suffix != TICKET_SUFFIX]
+
+
+# --- Which keys hold a service ---
+
+
+def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
+    """Return the keys of the services that stay open, without the page that this message may add them to."""
+    record = context.record
+    latest_page = _of_pages(record.held)[-1:]
+    keys = {}
+    for service in services_still_open(steps):
+        before = record.open_alert(service)
+        suffixes = [entry.suffix for entry in before.entries] if before else []
+        told = steps[service].told
+        if told and told.stage == "ticket" and not suffixes:
+            suffixes = [TICKET_SUFFIX]
+        # A service that a page has named while it was pending shares that page without a message, and so has no entry.
+        has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not _of_pages(suffixes)
+        if has_joined_silently:
+            suffixes += latest_page
+        keys[service] = suffixes
+    return keys
+
+
+def _shows_services(context: PlanningContext, action: PagerAction, shown: Incident) -> bool:
+    """Return whether the message tells the pager which services fail. No key waits for one that it never heard of."""
+    if action is PagerAction.UPDATE_PAGE:
+        # Other pagers get the update of an acknowledged page as a bare acknowledgement.
+        return context.is_for_alertmanager or shown.acknowledged_at is None
+    return action in (PagerAction.OPEN_PAGE, PagerAction.REPEAT_PAGE)
+
+
+def _add_to_page(context: PlanningContext, keys: Keys, steps: Steps, suffix: str, action: PagerAction) -> None:
+    """Put the services that have no page yet, or that call for another, under the key with this suffix."""
+    for service, suffixes in keys.items():
+        told = steps[service].told
+        is_muted = bool(context.tracked.alerts[service].muted_by)
+        if told is None or told.stage == "ticket" or is_muted or suffix in suffixes:
+            continue
+        before = context.record.open_alert(service)
+        if before is None or not _of_pages(suffixes):
+            suffixes.append(suffix)
+        elif _is_no_longer_follower(before, told):
+            # The shop has outlasted the database. The database's key need no longer wait for it.
+            keys[service] = [each for each in suffixes if each == TICKET_SUFFIX] + [suffix]
+        elif told.pages > before.pages and action is not PagerAction.REPEAT_PAGE:
+            suffixes.append(suffix)
+
+
+def _is_no_longer_follower(before: Reported, told: Reported) -> bool:
+    """Return whether a service that was only named under the page of a service that it needs has a page now."""
+    return before.stage == "named" and told.stage != "named"
+
+
+def _keys_to_close(held: list[str], keys: Keys) -> list[str]:
+    """Return the keys of pages that hold no service any more. A ticket's key stays open until all alerts have ended."""
+    if not keys:
+        return held
+    in_use = {suffix for suffixes in keys.values() for suffix in suffixes}
+    return [suffix for suffix in _of_pages(held) if suffix not in in_use]
+
+
+# --- Events and entries ---
+
+
+def _events(action: PagerAction, held: list[str], keys: Keys, steps: Steps, shown: Incident) -> list[PagerEvent]:
+    """Return the events that carry out an action. ``held`` has the keys that stay open."""
+    open_pages = _of_pages(held)
+    match action:
+        case PagerAction.OPEN_TICKET:
+            return [PagerEvent("trigger", TICKET_SUFFIX)]
+        case PagerAction.LEAVE_TRACE:
+            return [PagerEvent("trigger", TICKET_SUFFIX), PagerEvent("resolve", TICKET_SUFFIX)]
+        case PagerAction.OPEN_PAGE if open_pages:
+            return [PagerEvent("trigger", open_pages[-1])]
+        case PagerAction.REPEAT_PAGE if open_pages:
+            return [PagerEvent("trigger", _page_with_news(open_pages, keys, steps))]
+        case PagerAction.UPDATE_PAGE if shown.acknowledged_at is not None:
+            # The pager must stop escalating every page, not only the latest.
+            return [PagerEvent("update", suffix) for suffix in open_pages]
+        case PagerAction.UPDATE_PAGE if open_pages:
+            return [PagerEvent("update", _page_with_news(open_pages, keys, steps))]
+    return []
+
+
+def _page_with_news(open_pages: list[str], keys: Keys, steps: Steps) -> str:
+    """Return the latest key that holds a service with news, or else the latest of all."""
+    with_news = {suffix for service, suffixes in keys.items() if steps[service].kind for suffix in suffixes}
+    return next((suffix for suffix in reversed(open_pages) if suffix in with_news), open_pages[-1])
+
+
+def _entry(
+    context: PlanningContext,
+    service: str,
+    suffix: str,
+    *,
+    keys: Keys,
+    shown: Incident,
+    ticket_labels: dict[str, str],
+) -> PagerEntry:
+    """Return a service's entry under a key: the one that the pager has, or else a new one."""
+    before = context.record.open_alert(service)
+    known_labels = {entry.suffix: entry.labels for entry in before.entries} if before else {}
+    if suffix in known_labels:
+        return PagerEntry(service, suffix, known_labels[suffix])
+    if not context.is_for_alertmanager:
+        return PagerEntry(service, suffix)
+    if suffix == TICKET_SUFFIX:  # the services of a ticket share one alert
+        return PagerEntry(service, suffix, ticket_labels)
+    alone = narrowed(shown, [service], context.at)
+    labels = page_labels(alone, context.region, page_number(suffix), _cause_in_page(context, service, suffix, keys))
+    return PagerEntry(service, suffix, labels)
+
+
+def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Keys) -> str | None:
+    """Return the service in the same page that this one needs. Of several, it is the one that needs the fewest."""
+    needs_of = context.inventory.dependencies_of
+    in_page = [needed for needed in sorted(needs_of(service)) if suffix in keys.get(needed, ())]
+    return min(in_page, key=lambda needed: len(needs_of(needed)), default=None)
