@@ -26,6 +26,8 @@ from fivenines_core.wire.flapping import RETURNED
 
 ACKNOWLEDGED = "acknowledged"
 """The reason of an update that says who has taken an alert."""
+CAUSE_ACKNOWLEDGED = "cause_acknowledged"
+"""The reason of an update that says who has taken the alert of a needed service that is not the destination's own."""
 CHANGED = "changed"
 """The reason of an update that says that other checks of a service fail, or that it has recovered."""
 
@@ -78,6 +80,8 @@ class AlertFacts:
     """True if the destination routes each service by itself, so that being named in another's page is not enough."""
     has_page_for_cause: bool
     """True if the destination has an open page for one of the alert's causes."""
+    cause_acknowledged_by: str
+    """Who has acknowledged the incident's cause. Empty if nobody has, or if the destination has that alert itself."""
     is_reminder_due: bool
     is_after_hours: bool
     """True if the destination takes no new tickets at this time of day."""
@@ -92,6 +96,7 @@ class AlertFacts:
             changes=self.alert.changes,
             failing_at=self.failing_at,
             page_sent_at=self.alert.changed_at,  # when the alert called for the page; read only if it has one
+            cause_acknowledged_by=self.cause_acknowledged_by,
             entries=self.told.entries if self.told and self.told.is_open else (),
         )
 
@@ -198,11 +203,15 @@ def _follow_up(facts: AlertFacts, told: Reported) -> Step:
     alert = facts.alert
     # An acknowledgement is reported even for a muted alert, so that whoever was woken can go back to sleep.
     if alert.is_acknowledged and told.awaits_acknowledgement:
-        return Step(replace(told, stage="acknowledged"), "update", ACKNOWLEDGED)
+        acknowledged = replace(told, stage="acknowledged", cause_acknowledged_by=facts.cause_acknowledged_by)
+        return Step(acknowledged, "update", ACKNOWLEDGED)
     if alert.muted_by:
         return Step(told)
     if alert.changes > told.changes:
         return Step(replace(told, changes=alert.changes, failing_at=facts.failing_at), "update", alert.reason)
+    # Whoever was told to start with the database should know that somebody else is at it.
+    if facts.cause_acknowledged_by not in ("", told.cause_acknowledged_by):
+        return Step(replace(told, cause_acknowledged_by=facts.cause_acknowledged_by), "update", CAUSE_ACKNOWLEDGED)
     if facts.failing_at != told.failing_at:
         return Step(replace(told, failing_at=facts.failing_at), "update", CHANGED)
     if facts.is_reminder_due:

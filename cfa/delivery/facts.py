@@ -63,7 +63,8 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
     if told and told.is_open and told.pages == alert.pages:
         # The destination knows of this alert already. The service's checks may fail one after another. To send at most
         # one update a minute about that, the failing checks count as unchanged until the minute is over.
-        if context.now - context.record.sent_at < UPDATE_SECONDS:
+        has_other_news = alert.changes > told.changes
+        if context.now - context.record.sent_at < UPDATE_SECONDS and not has_other_news:
             failing_at = told.failing_at
     else:
         # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
@@ -82,6 +83,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         was_just_named=was_just_named,
         needs_own_entry=context.is_for_alertmanager,
         has_page_for_cause=has_page_for_cause,
+        cause_acknowledged_by=_cause_acknowledged_by(context),
         is_reminder_due=told is not None and _is_reminder_due(context, alert, told),
         is_after_hours=_is_after_hours(context, service),
     )
@@ -202,6 +204,17 @@ def _has_page_for_cause(context: PlanningContext, alert: AlertStatus) -> bool:
                 if causes & paged_services:
                     return True
     return False
+
+
+def _cause_acknowledged_by(context: PlanningContext) -> str:
+    """Return who has acknowledged the incident's cause, unless the destination hears of that as of its own alerts."""
+    cause = context.tracked.incident.cause
+    if cause is None or cause in context.routings or context.record.open_alert(cause):
+        return ""
+    alert = context.tracked.alerts.get(cause)
+    if alert is None or not alert.is_firing_unmuted:
+        return ""
+    return alert.acknowledged_by or ""
 
 
 # --- Time ---

@@ -126,7 +126,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         # The destination's record is rebuilt from them after a restart.
         told=tuple(told),
         held=in_pager.held,
-        page_keys=in_pager.page_keys,
+        latest_page=in_pager.latest_page,
     )
 
 

@@ -30,7 +30,7 @@ class PagerChange(NamedTuple):
 
     events: tuple[PagerEvent, ...]
     held: tuple[str, ...]
-    page_keys: int
+    latest_page: int
     entries: dict[str, tuple[PagerEntry, ...]]
     ended: tuple[PagerEntry, ...]
 
@@ -41,10 +41,10 @@ def change_in_pager(
     """Return the effect of a message. ``shown`` is its incident, and ``labels`` are those of the message as a whole."""
     record = context.record
     held = list(record.held)
-    page_keys = record.page_keys
+    latest_page = record.latest_page
     if action is PagerAction.OPEN_PAGE:
-        page_keys += 1
-        held.append(page_suffix(page_keys))
+        latest_page = record.next_page
+        held.append(page_suffix(latest_page))
     elif action is PagerAction.OPEN_TICKET and TICKET_SUFFIX not in held:
         held.append(TICKET_SUFFIX)
 
@@ -64,7 +64,7 @@ def change_in_pager(
     else:
         remaining = [each.labels for own in entries.values() for each in own]
         ended = [each for each in record.open_entries if each.labels and each.labels not in remaining]
-    return PagerChange(tuple(events), tuple(held), page_keys, entries, tuple(ended))
+    return PagerChange(tuple(events), tuple(held), latest_page, entries, tuple(ended))
 
 
 def _of_pages(suffixes: Sequence[str]) -> list[str]:
@@ -77,7 +77,7 @@ def _of_pages(suffixes: Sequence[str]) -> list[str]:
 def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
     """Return the keys of the services that stay open, without the page that this message may add them to."""
     record = context.record
-    latest_page = _of_pages(record.held)[-1:]
+    latest_key = _of_pages(record.held)[-1:]
     keys = {}
     for service in services_still_open(steps):
         before = record.open_alert(service)
@@ -88,7 +88,7 @@ def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
         # A service that a page has named while it was pending shares that page without a message, and so has no entry.
         has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not _of_pages(suffixes)
         if has_joined_silently:
-            suffixes += latest_page
+            suffixes += latest_key
         keys[service] = suffixes
     return keys
 

@@ -32,9 +32,9 @@ def plain_message(context: PlanningContext) -> Notification | None:
 def _page(context: PlanningContext, paging: list[AlertStatus]) -> Notification:
     """Return a page that opens a new key in a pager, with one set of labels for all of these alerts."""
     record = context.record
-    page_keys = record.page_keys + 1
-    suffix = page_suffix(page_keys)
-    labels = page_labels(context.tracked.incident, context.region, page_keys)
+    latest_page = record.next_page
+    suffix = page_suffix(latest_page)
+    labels = page_labels(context.tracked.incident, context.region, latest_page)
     told = []
     for alert in paging:
         earlier_entries = [entry for entry in record.open_entries if entry.service == alert.service]
@@ -46,7 +46,7 @@ def _page(context: PlanningContext, paging: list[AlertStatus]) -> Notification:
         events=(PagerEvent("trigger", suffix),),
         told=tuple(told),
         held=(*record.held, suffix),
-        page_keys=page_keys,
+        latest_page=latest_page,
     )
 
 
@@ -61,7 +61,7 @@ def _message(context: PlanningContext, kind: NotificationKind) -> Notification:
         at=context.at,
         reason=incident.closed_reason or incident.reason,
         labels=record.last.labels if record.last else alert_labels(incident, context.region),
-        page_keys=record.page_keys,
+        latest_page=record.latest_page,
     )
 
 

@@ -20,8 +20,8 @@ class Record:
     """The sequence number of the destination's latest notification of each kind, such as ``update``."""
     held: tuple[str, ...] = ()
     """The keys that a pager, such as PagerDuty, has open, each as the suffix that follows the incident's id."""
-    page_keys: int = 0
-    """How many keys for pages the incident has had in the pager."""
+    latest_page: int = 0
+    """The number in the key of the incident's latest page in the pager, or 0 before its first."""
     last: Notification | None = None
     """The latest notification to the destination."""
     sent_at: float = NEVER
@@ -39,7 +39,7 @@ class Record:
             for each in last.told
         }
         return cls(
-            told=told, counts=counts, held=last.held, page_keys=last.page_keys, last=last, sent_at=min(last.at, now)
+            told=told, counts=counts, held=last.held, latest_page=last.latest_page, last=last, sent_at=min(last.at, now)
         )
 
     @property
@@ -52,6 +52,14 @@ class Record:
         """The entries that a pager has for the alerts in ``open``."""
         return [entry for told in self.open for entry in told.entries]
 
+    @property
+    def next_page(self) -> int:
+        """The number for the key of a further page in a pager, which no earlier page has had."""
+        if self.latest_page == 0:
+            return 1
+        # A restored backup lacks the pages that were sent after it. Its ``counts`` are then set far ahead.
+        return max(self.latest_page, self.counts["trigger"]) + 1
+
     def open_alert(self, service: str) -> Reported | None:
         """Return what the destination knows of a service's alert, or None unless that alert is in ``open``."""
         told = self.told.get(service)
@@ -62,6 +70,6 @@ class Record:
         self.told = {told.service: told for told in message.told}
         self.counts[message.notify] = message.n
         self.held = message.held
-        self.page_keys = message.page_keys
+        self.latest_page = message.latest_page
         self.last = message
         self.sent_at = now

@@ -15,6 +15,7 @@ from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowledged
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident
+from cfa.incidents.needed_tables import services_of
 from cfa.incidents.notification import NotificationKind
 from cfa.messages.narrowing import narrowed
 
@@ -30,6 +31,7 @@ def shown_incident(context: PlanningContext, incident: Incident, steps: Steps, k
         if step.kind or step.stays_open or service not in failing_elsewhere
     }
     if services_still_open(steps):
+        incident = replace(incident, related=_still_failing(context, incident.related))
         return _shown_while_open(context, incident, steps, kind)
     return _shown_at_end(context, incident, steps)
 
@@ -40,6 +42,18 @@ def _failing_in_other_incidents(context: PlanningContext) -> set[str]:
         if other is not context.tracked and other.incident.severity == "page":
             services |= {service for service, alert in other.alerts.items() if alert.phase != "ended"}
     return services - {WHOLE_INCIDENT}
+
+
+def _still_failing(context: PlanningContext, related: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the ``related`` services that fail now. The list was made when the incident opened."""
+    if not related:
+        return ()
+    failing = set()
+    for other in context.all_incidents.values():
+        for alert in other.alerts.values():
+            if alert.phase == "firing" and context.is_failing(other.incident, alert.service):
+                failing |= services_of(other.incident, alert, context.inventory)
+    return tuple(service for service in related if service in failing)
 
 
 def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:

@@ -17,7 +17,9 @@ import numpy as np
 from cfa.detectors.checks.alert import NO_ADDRESS, Alert, AlertKind, AlertState, Failure, TargetKey
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
+from cfa.incidents.alert_status import KnownFailure
 from cfa.incidents.incident import Incident, alerts_of
+from cfa.incidents.source import Source
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import Subject, is_check
 from fivenines_core.wire.incident import FailureExample
@@ -38,6 +40,7 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
             alerts = _to_alerts(evaluator, old, old.incident, failures)
             moved_incident = evaluator.checks.adopt(old.incident, alerts)
             _update_triage(evaluator, moved_incident)
+    _take_failures_as_known(evaluator)
     # The scan keeps a score, its evidence, for each scope; ``node`` is a scope's index. Failed checks have raised these
     # scores, so clear all but those of the alerts that stay, and drop the candidates for new alerts.
     is_still_open = np.zeros(evaluator.statistics.evidence.size, np.bool_)
@@ -56,6 +59,19 @@ def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
     without_alerts = replace(triaged.view(incident), alerts=())
     triaged.alerts = list(alerts_of(without_alerts))
     triaged.incident = incident
+
+
+def _take_failures_as_known(evaluator: EvaluatorState) -> None:
+    """Keep a check that had an incident of its own from making its service's one alert worse."""
+    for triaged in evaluator.triage.incidents.values():
+        if triaged.incident.source is not Source.CHECKS:
+            continue
+        alerts = []
+        for alert in triaged.alerts:
+            targets = evaluator.checks.monitor(alert.service).results.targets()
+            down_checks = sorted({key.check for key, target in targets if target.is_down})
+            alerts.append(replace(alert, known_failures=tuple(map(KnownFailure, down_checks))))
+        triaged.alerts = alerts
 
 
 def _to_alerts(

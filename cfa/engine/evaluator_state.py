@@ -29,7 +29,7 @@ from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
 from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.enclosing_scopes import EnclosingScopes
-from cfa.incidents.evidence import Evidence
+from cfa.incidents.evidence import Evidence, TotalFailure
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
 from cfa.incidents.needed_tables import owner_of_table
@@ -106,6 +106,8 @@ class EvaluatorState:
             explaining_ids=self._explaining_ids,
             is_failing=self.is_failing,
             is_watched=self._is_watched,
+            total_failures=self._total_failures,
+            widely_failing_since=self._widely_failing_since,
             needed=self._needed,
             suspects=self._suspects,
         )
@@ -253,6 +255,12 @@ class EvaluatorState:
         if incident.source is Source.CHECKS:
             return self.checks.is_watched(incident, service, at)
         return True
+
+    def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
+        return self.checks.total_failures(incident, service)
+
+    def _widely_failing_since(self, incident: Incident, service: str) -> float | None:
+        return self.checks.widely_failing_since(incident, service)
 
     def _needed(self, service: str) -> NeededService:
         """Return the recent failures and successes of a service that other services depend on."""

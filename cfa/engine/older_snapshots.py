@@ -1,4 +1,4 @@
-"""Upgrade the snapshots of versions 5 to 12 (pure).
+"""Upgrade the snapshots of versions 5 to 13 (pure).
 
 A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
 before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
@@ -34,6 +34,9 @@ def upgrade(state: dict[str, Any]) -> dict[str, Any]:
     Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
+    # Version 13 lacks only fields whose defaults are right for it, such as an alert's ``known_failures``.
+    if state["version"] == 13:
+        return state
     for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet"):
         state.setdefault(name, {})
     last_report_at = max(state["heard_at"].values(), default=NEVER)

@@ -26,6 +26,8 @@ FIRST_FAILURE = 0
 
 OUTLASTED = "outlasted_cause"
 """The reason of a page for a service that still fails after the one that it needs has recovered."""
+WORSE = "worse"
+"""The reason of a page or an update for an alert that has got worse (:mod:`cfa.incidents.worsening`)."""
 RESTORED = "restored"
 """The reason of a message for an alert that came from a backup, and still fails."""
 
@@ -36,6 +38,14 @@ class Cause:
 
     service: ServiceName
     recovered_at: Timestamp | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class KnownFailure:
+    """A check that people know to be down at all of its addresses. ``ended_at`` is None while it is."""
+
+    check: str
+    ended_at: Timestamp | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,6 +87,10 @@ class AlertStatus:
     """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
     """The services that this one needs, and whose pages explain its failure."""
+    known_failures: tuple[KnownFailure, ...] | None = None
+    """The checks whose failure at all addresses is no news. None until the alert has been announced."""
+    worse_checks: tuple[str, ...] = ()
+    """The checks that have made it worse, and of which people have had only an update."""
 
     @property
     def has_paged(self) -> bool:
@@ -109,6 +123,7 @@ class AlertStatus:
             changed_at=at,
             acknowledged_at=None,
             acknowledged_by=None,
+            worse_checks=(),
         )
 
     def with_change(self, reason: str) -> Self:

@@ -4,11 +4,24 @@
 incidents, and an incident does not say what the very latest results are, so triage has to ask.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident
+
+
+class TotalFailure(NamedTuple):
+    """A check that is down at all of its addresses."""
+
+    check: str
+    since: float
+    """When the last of its addresses went down."""
+    worked_at: float
+    """Its latest success at any address."""
+    has_lasted: bool
+    """True if it has been down everywhere for the service's ``page_after``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +49,13 @@ class Evidence:
     """``(incident, service, at)``: return whether the alert's failed results are still recent at the time ``at``.
 
     This becomes false if the locations that probe the service stop reporting.
+    """
+    total_failures: Callable[[Incident, str], Sequence[TotalFailure]] = lambda *_: ()
+    """``(incident, service)``: return the checks of an outage's alert that are down at all of their addresses."""
+    widely_failing_since: Callable[[Incident, str], float | None] = lambda incident, _: incident.first_failure_at
+    """``(incident, service)``: return since when an alert about checks has been wide enough to break other services.
+
+    It is None while no check is down everywhere, and less than half of the service's requests fail.
     """
     needed: Callable[[str], NeededService] = lambda _: NeededService()
     """``(service)``: return the latest failures and successes in the checks of a service that another depends on."""

@@ -8,6 +8,9 @@ Delivery then sends an update in place of a second page, to the destinations tha
 still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause. That pages
 the destinations that have had only the update.
 
+A failure of the database's checks explains the shop's only while it is *wide*: one check is down at all addresses, or
+half of all requests fail. The shop's failure must also have begun soon after that.
+
 ``alert.has_paged`` means that a page was counted for the alert. It is true for the shop too, even if delivery sends
 only the update.
 """
@@ -19,14 +22,18 @@ from typing import NamedTuple
 
 from cfa.incidents.alert_status import OUTLASTED, WHOLE_INCIDENT, AlertStatus, Cause
 from cfa.incidents.evidence import Evidence
-from cfa.incidents.followers import Follower, NeededService
+from cfa.incidents.followers import MAX_LAG_SECONDS, Follower, NeededService
 from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import MAX_WAIT_SECONDS, can_explain, services_of
+from cfa.incidents.source import Source
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.page_after import page_after
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
+
+FOLLOW_SECONDS = 300.0
+"""A failure that begins later than this after a needed service's, plus its own interval, has another cause."""
 
 
 class ServiceAlert(NamedTuple):
@@ -73,11 +80,29 @@ class Needs:
         results_since = NEVER
         return self._evidence.is_failing(incident, alert.service, results_since)
 
+    def is_in_reach(self, cause: Incident, needed: str, follower: str, failing_since: float) -> bool:
+        """Return whether the alert for ``needed`` is wide and recent enough to explain a follower's failure.
+
+        Only failing checks are judged here. :func:`~cfa.incidents.needed_tables.can_explain` judges the other causes.
+        """
+        if cause.source is not Source.CHECKS:
+            return True
+        wide_since = self._evidence.widely_failing_since(cause, needed)
+        if wide_since is None:
+            return False
+        settings = self._inventory.services.get(follower)
+        # A job shows a failure only at its next run, however late that is.
+        if settings is None or settings.job:
+            return True
+        interval = max((check.interval_seconds for check in settings.checks.values()), default=0.0)
+        return failing_since <= wide_since + FOLLOW_SECONDS + interval
+
     def with_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
     ) -> AlertStatus:
         """Return the alert with a cause added for each needed service that has paged and can explain the failure."""
-        needed = self._inventory.dependencies_of(incident.service_of(alert))
+        follower = incident.service_of(alert)
+        needed = self._inventory.dependencies_of(follower)
         known = {cause.service for cause in alert.causes}
         began_at = (part.since if part else None) or NEVER
         found = set()
@@ -87,6 +112,8 @@ class Needs:
             other_paged_at = other.alert.changed_at
             shares_the_page = other.incident.id == incident.id and began_at <= other_paged_at
             if shares_the_page or not self.is_explaining(other.incident, other.alert, at):
+                continue
+            if not self.is_in_reach(other.incident, other.service, follower, incident.failing_since(part)):
                 continue
             if can_explain(other.incident, incident, part, self._inventory):
                 found.add(other.service)
@@ -112,6 +139,23 @@ class Needs:
             return False
         has_cause_already = bool(self.with_causes(incident, alert, part, at).causes)
         return not has_cause_already
+
+    def awaits_unmuted_cause(self, incident: Incident, alert: AlertStatus, unmuted_at: float, at: float) -> bool:
+        """Return whether an alert whose mute has ended should wait for the next result of a service that it needs.
+
+        That service was muted too, and pages as soon as a further probe has failed.
+        """
+        if at >= unmuted_at + MAX_LAG_SECONDS:
+            return False
+        for other in self._alerts_of(self._inventory.dependencies_of(incident.service_of(alert))):
+            awaits_probe = other.alert.phase == "firing" and other.alert.unmuted_at is not None
+            if (
+                awaits_probe
+                and other.incident.source is Source.CHECKS
+                and self._is_failing(other.incident, other.alert)
+            ):
+                return True
+        return False
 
     def follow_causes(
         self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
@@ -145,8 +189,16 @@ class Needs:
             # results decide whether it still fails.
             if other.alert.returns and not self._is_failing(other.incident, other.alert):
                 continue
+            if self._has_narrowed(other):
+                continue
             failing.add(other.service)
         return failing
+
+    def _has_narrowed(self, cause: ServiceAlert) -> bool:
+        """Return whether a cause still fails, but no longer widely enough to break the services that need it."""
+        if cause.incident.source is not Source.CHECKS or not self._is_failing(cause.incident, cause.alert):
+            return False
+        return self._evidence.widely_failing_since(cause.incident, cause.service) is None
 
     def _has_outlasted(self, incident: Incident, alert: AlertStatus, recovered_at: float, at: float) -> bool:
         """Return whether the alert still fails, in a probe that began ``page_after`` or more after ``recovered_at``."""

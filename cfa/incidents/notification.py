@@ -103,6 +103,8 @@ class Reported(msgspec.Struct, frozen=True):
     """The time of the latest reminder, on the clock for waiting."""
     page_sent_at: float = NEVER
     """The time of the alert's page on the ordinary clock. Alerts that share one page have the same value."""
+    cause_acknowledged_by: str = ""
+    """Who has acknowledged the incident's cause, if that is another team's and the destination was told so."""
     entries: tuple[PagerEntry, ...] = ()
     """The keys under which a pager has the alert, the oldest first: its ticket's, and one for each of its pages."""
 
@@ -174,8 +176,8 @@ class Notification:
     """What the destination knows of each alert afterwards."""
     held: tuple[str, ...] = ()
     """The suffixes of the keys that are open in the pager after this message, the oldest first."""
-    page_keys: int = 0
-    """How many keys for pages the incident has had in the pager, this message's included."""
+    latest_page: int = 0
+    """The number in the key of the incident's latest page in the pager after this message, or 0 before its first."""
     ended: tuple[PagerEntry, ...] = ()
     """The entries with labels that this message ends."""
     is_from_older_release: bool = False

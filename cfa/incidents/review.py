@@ -5,7 +5,7 @@ incident that explains it holds back its messages.
 
 The detector says that a failure deserves a page. The review says whether that page is due now. It also calls for a page
 if the service still fails after a mute has ended, after a service that it needs has recovered, or after the engine's
-state was restored from a backup.
+state was restored from a backup, and if the failure has got worse.
 
 The review sends nothing: it only counts pages on the alert. ``has_paged`` means that a page was counted, even if
 :mod:`cfa.delivery`, which decides who gets what, then sends only an update.
@@ -24,6 +24,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering_part
+from cfa.incidents.worsening import follow_failures
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import STAYS_DOWN
@@ -87,8 +88,15 @@ class Review:
             # The page waits a moment if database tables that the service needs are about to page for the same outage.
             if self.needs.awaits_cause(self.incident, alert, part, self.at):
                 return alert
-            reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
-            alert = alert.with_page(reason, self.at, failure)
+            if self._is_acknowledged_return(alert, part):
+                alert = replace(alert, paged_for=failure)
+            else:
+                reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
+                alert = alert.with_page(reason, self.at, failure)
+
+        is_announced = alert.has_paged or alert.returns > 0
+        if part and is_announced:
+            alert = follow_failures(alert, self.evidence.total_failures(self.incident, alert.service), self.at)
 
         # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment
         # of the page, and while a return has yet to page. Any later is too late, because a page cannot be taken back.
@@ -97,6 +105,11 @@ class Review:
         if pages_now or has_returned_without_page:
             alert = self.needs.with_causes(self.incident, alert, part, self.at)
         return alert
+
+    def _is_acknowledged_return(self, alert: AlertStatus, part: AffectedService | None) -> bool:
+        """Return whether somebody has acknowledged the alert during its latest return. They know that it may last."""
+        returns = self.incident.returns_of(part)
+        return returns is not None and alert.acknowledged_at is not None and alert.acknowledged_at >= returns.since
 
     def _failure_to_page_for(self, part: AffectedService | None) -> int | None:
         """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""
@@ -184,6 +197,9 @@ class Review:
         # There is no such wait if the failure has spread beyond a mute that is still active (``BROADER``).
         if reason != BROADER and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
             return replace(alert, unmuted_at=unmuted_at)
+        # When a database's maintenance overruns, its page must come first, so that it can stand for the shop's.
+        if self.needs.awaits_unmuted_cause(self.incident, alert, unmuted_at, self.at):
+            return replace(alert, unmuted_at=unmuted_at)
 
         # If a needed service's window muted the alert and is still active, the failure must be the service's own.
         if any(window.id in alert.muted_by for window, _ in self._windows_of_needed(alert)):
@@ -194,7 +210,8 @@ class Review:
         if failure is None:
             return alert
         # Whoever acknowledged this failure has it in hand, unless it has since spread beyond what they silenced.
-        is_taken = alert.is_acknowledged and alert.paged_for == failure and reason != BROADER
+        knows_failure = alert.paged_for == failure or self._is_acknowledged_return(alert, part)
+        is_taken = alert.is_acknowledged and knows_failure and reason != BROADER
         if is_taken:
             return alert
         return alert.with_page(reason, self.at, failure)

@@ -9,6 +9,7 @@ from cfa.messages.description import (
     Situation,
     example_of,
     failure_and_request,
+    latest_start,
     response_facts,
     some_of,
     went_down_at,
@@ -96,7 +97,7 @@ def _shared_address(parts: Sequence[AffectedService]) -> str | None:
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident = situation.incident
     origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
-    began = min(part.since or incident.first_failure_at for part in failing)
+    began = min(latest_start(part, incident) for part in failing)
     if all(part.recovered_at for part in failing):
         ago = duration(situation.at - max(part.recovered_at or 0.0 for part in failing))
         return f"Recovered {ago} ago; watching. It began at {situation.time(began)}."
@@ -105,8 +106,11 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     if len(partial) == len(failing):
         return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
     is_partly_up = partial or any(part.healthy_checks or part.healthy_addresses for part in failing)
-    state = f"{'Failing' if is_partly_up else 'Down'}{' again' if incident.earlier else ''}"
-    if down_at := went_down_at(failing):
+    state = "Failing" if is_partly_up else "Down"
+    if incident.earlier or all(part.returns for part in failing):
+        state += " again"
+    down_at = went_down_at(failing)
+    if down_at and down_at >= began:
         first = situation.time(incident.first_failure_at)
         return f"{state} {situation.since_time(down_at)}{origin}. The first failure was at {first}."
     return f"{state} {since}{origin}."

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from cfa.incidents.alert_status import OUTLASTED, RESTORED
+from cfa.incidents.alert_status import OUTLASTED, RESTORED, WORSE
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification
 from cfa.messages.cost import cost_facts
@@ -23,6 +23,7 @@ _CHANGES = {
     JOINED: "More services are affected.",
     FOLLOWS: "It fails with a service that it needs.",
     OUTLASTED: "It still fails, although the outage of the service that it needs has ended.",
+    WORSE: "This has got worse since the last page.",
     RESTORED: "fivenines was restored from a backup, and this still fails.",
     "took_over": "This is wider than first reported.",
     "scope_wider": "This is wider than first reported.",
@@ -75,12 +76,11 @@ def describe_incident(incident: Incident, context: MessageContext, at: float, re
 def _open_message(situation: Situation, description: Description, context: MessageContext, reason: str) -> Message:
     incident = situation.incident
     services = [service for name in description.services if (service := context.inventory.services.get(name))]
-    change = f"Acknowledged by {incident.acknowledged_by}." if incident.acknowledged_by else ""
     wants_acknowledgement = incident.severity == "page" and incident.acknowledged_at is None
     message = Message(
         heading=incident.severity.upper(),
         title=description.title,
-        lead=" ".join(filter(None, (change, _CHANGES.get(reason), description.lead))),
+        lead=" ".join(filter(None, (_acknowledgements(situation), _CHANGES.get(reason), description.lead))),
         services=description.rows,
         link=context.link("Acknowledge" if wants_acknowledgement else "Details", incident.id),
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
@@ -96,6 +96,20 @@ def _open_message(situation: Situation, description: Description, context: Messa
     ]
     step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
     return _with_facts(message, facts, Fact("Next", step))
+
+
+def _acknowledgements(situation: Situation) -> str:
+    """Say who has taken the incident or, if that is not one person, who has taken which of its failing services."""
+    incident = situation.incident
+    services_by_person: dict[str, list[str]] = {}
+    for part in incident.affected:
+        if part.acknowledged_by and part.state != "recovered":
+            services_by_person.setdefault(part.acknowledged_by, []).append(part.service)
+    if incident.acknowledged_by and len(services_by_person) <= 1:
+        return f"Acknowledged by {incident.acknowledged_by}."
+    return " ".join(
+        f"{situation.names(names)}: acknowledged by {person}." for person, names in services_by_person.items()
+    )
 
 
 def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:

@@ -77,6 +77,12 @@ def went_down_at(parts: Sequence[AffectedService]) -> float | None:
     return min(starts) if starts and len(starts) == len(parts) else None
 
 
+def latest_start(part: AffectedService, incident: Incident) -> float:
+    """Return when a service's latest outage began. If the service flaps, its alert has begun with an earlier one."""
+    since = part.since or incident.first_failure_at
+    return max(since, part.returns.since) if part.returns else since
+
+
 def on_request(failures: Collection[FailureExample]) -> str:
     """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
     requests = {failure.asked or failure.endpoint for failure in failures}

@@ -5,7 +5,7 @@ from typing import NamedTuple
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
-from cfa.messages.description import Description, Situation, went_down_at
+from cfa.messages.description import Description, Situation, latest_start, went_down_at
 from fivenines_core.model.formatting import duration
 
 _MEASURED = frozenset(
@@ -59,11 +59,27 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         lead = f"It began at {began}. Nothing is probed from there any more."
         return Ending(f"{subject}: removed after {lasted}", lead, ("check that other locations run its checks",))
     if incident.closed_reason in _MEASURED:
-        lead = f"It lasted from {began} to {ended}."
-        if down_at := went_down_at(incident.affected):
-            lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
-        return Ending(f"{subject}: {description.recovery} after {lasted}", lead)
+        return _describe_recovery(situation, description)
     by = next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
     how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
     lead = f"It began at {began}. Recovery was not confirmed."
     return Ending(f"{subject}: {how} after {lasted}", lead, ("check that it works",))
+
+
+def _describe_recovery(situation: Situation, description: Description) -> Ending:
+    incident = situation.incident
+    ended_at = incident.ended_at or situation.at
+    began = situation.time(incident.first_failure_at)
+    ended = situation.time(ended_at)
+    seconds = incident.duration_seconds or 0.0
+    has_flapped = bool(incident.affected) and all(part.returns and part.returns.count > 1 for part in incident.affected)
+    if has_flapped:
+        # The services worked for a part of the incident, so its whole length would overstate the outage.
+        latest_at = min(latest_start(part, incident) for part in incident.affected)
+        seconds = max(0.0, ended_at - latest_at)
+        lead = f"It was last down from {situation.time(latest_at)} to {ended}. The first failure was at {began}."
+    elif down_at := went_down_at(incident.affected):
+        lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
+    else:
+        lead = f"It lasted from {began} to {ended}."
+    return Ending(f"{description.subject}: {description.recovery} after {duration(seconds)}", lead)

@@ -18,6 +18,8 @@ INTERNAL_ALERT_NAMES = {
 }
 """The alert name of an incident about the alarm engine itself, by the key in its scope."""
 
+CAUSE_LABEL = "caused_by"
+
 
 def alert_name(incident: Incident) -> str:
     """Return the incident's alert name, as used in Alertmanager, PagerDuty and mail."""
@@ -56,5 +58,5 @@ def page_labels(incident: Incident, region: str, page_number: int, cause: str | 
     if earlier_outages:
         labels["outage"] = str(earlier_outages + 1)
     if cause:
-        labels["caused_by"] = cause
+        labels[CAUSE_LABEL] = cause
     return labels

@@ -41,6 +41,7 @@ class RecentCounts(NamedTuple):
 class ServiceFacts:
     """Everything that decides one service's state."""
 
+    service: str
     incidents: Sequence[Incident]
     """The service's open and recently closed incidents."""
     open_incidents: Sequence[OpenIncident]
@@ -127,6 +128,10 @@ def _worst_failure(facts: ServiceFacts) -> Incident | None:
 
 
 def _failing_since(facts: ServiceFacts, incident: Incident) -> float:
+    # A flapping service's incident dates from an earlier outage, after which the service has worked.
+    part = incident.part_of(facts.service)
+    if part and part.returns:
+        return max(part.returns.since, part.since or incident.first_failure_at)
     # A shared incident dates from whichever of its services failed first, so the service's own time is preferred.
     if _is_shared(incident) and facts.checks and facts.checks.since:
         return facts.checks.since
@@ -145,8 +150,14 @@ def _healthy_since(facts: ServiceFacts) -> float | None:
     """
     if at := recovered_in_open_incident_at(facts):
         return at
-    ends = [incident.closed_at for incident in facts.incidents if incident.closed_at and not is_note(incident)]
-    return max(ends, default=None)
+    ends = [_ended_at(facts.service, incident) for incident in facts.incidents if not is_note(incident)]
+    return max((at for at in ends if at), default=None)
+
+
+def _ended_at(service: str, incident: Incident) -> float | None:
+    """Return when a service's own failure ended. Its incident closes later, and only with its last service."""
+    part = incident.part_of(service)
+    return part.until if part and part.until else incident.closed_at
 
 
 def recovered_in_open_incident_at(facts: ServiceFacts) -> float | None:

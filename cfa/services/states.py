@@ -87,6 +87,7 @@ class ServiceStates:
             is_only_a_job = settings is not None and not settings.is_measured
             self.facts.append(
                 ServiceFacts(
+                    service=name,
                     incidents=own_incidents,
                     open_incidents=own_open,
                     maintenance=maintenance_windows.of(name, own_open),

@@ -38,7 +38,7 @@ def decode_notification(body: bytes) -> Notification:
     if stored.get("events") is None:
         return complete_older(msgspec.convert(stored | {"events": []}, Notification))
     notification = msgspec.convert(stored, Notification)
-    return notification if "page_keys" in stored else _with_entries(notification)
+    return notification if "latest_page" in stored else _with_entries(notification)
 
 
 def complete_older(notification: Notification) -> Notification:
@@ -66,7 +66,7 @@ def _with_entries(notification: Notification) -> Notification:
     own_suffix = TICKET_SUFFIX if notification.notify == "ticket" else FIRST_PAGE_SUFFIX
     ended = (PagerEntry(WHOLE_INCIDENT, own_suffix, notification.labels),) if notification.is_end else ()
     has_used_page_key = FIRST_PAGE_SUFFIX in notification.held or notification.notify == "resolve"
-    return replace(notification, told=tuple(told), page_keys=1 if has_used_page_key else 0, ended=ended)
+    return replace(notification, told=tuple(told), latest_page=1 if has_used_page_key else 0, ended=ended)
 
 
 def _pager_events(notification: Notification) -> tuple[PagerEvent, ...]:

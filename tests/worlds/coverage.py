@@ -10,7 +10,7 @@ from tests.worlds.world import UNOWNED
 RULES = (
     # Pages, and what follows them.
     *("paged", "paged_once_seen", "paged_after_silence", "paged_after_maintenance", "paged_after_restore"),
-    *("paged_after_resolve", "stays_down"),
+    *("paged_after_resolve", "paged_when_worse", "stays_down"),
     *("escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
     *("broken_destination", "needless_broken"),
     # Tickets.

@@ -9,13 +9,6 @@ from collections.abc import Callable
 from tests.worlds.truth import Truth, Violation
 
 
-def one_cause_pages_twice_after_a_mute(truth: Truth, violation: Violation) -> bool:
-    """When a window or a silence ends, a service and those that need it page one by one."""
-    if violation.rule != "needless_separate":
-        return False
-    return any(act.end < violation.at for act in truth.mutes(truth.services[violation.service]))
-
-
 def one_share_of_failures_pages_twice(truth: Truth, violation: Violation) -> bool:
     """A steady share of failures pages as a chronic failure, and then again as a partial one."""
     if violation.rule != "needless_repeated" or not truth.is_flaky(truth.services[violation.service]):
@@ -25,11 +18,7 @@ def one_share_of_failures_pages_twice(truth: Truth, violation: Violation) -> boo
 
 
 KNOWN_FAILURES: dict[str, Callable[[Truth, Violation], bool]] = {
-    each.__name__: each
-    for each in (
-        one_cause_pages_twice_after_a_mute,
-        one_share_of_failures_pages_twice,
-    )
+    each.__name__: each for each in (one_share_of_failures_pages_twice,)
 }
 
 

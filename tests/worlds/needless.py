@@ -280,8 +280,19 @@ class _Call:
             and not truth.may_be_sent_again(each)
             and not truth.mutes(service, truth.decided_from(each), page.at)
             and not self._was_taken_without_this_service(each)
+            and not self._has_got_worse_since(each)
             for each in self._earlier(service, self._outage.at)
         )
+
+    def _has_got_worse_since(self, earlier: Message) -> bool:
+        """Return whether a further check has been down everywhere for ``page_after`` since an earlier page."""
+        truth, service = self.truth, self.service
+        wait = (service.page_after or 3) - Allowance.ROUNDING.seconds
+        worsenings = truth.worsenings(service, self.message.at - wait)
+        # The page for that is escalated like any other, also to somebody who has had the earlier page late.
+        if self.escalation_wait:
+            return any(worse.at + self.escalation_wait <= self.message.at for worse in worsenings)
+        return any(truth.decided_from(earlier) < worse.at + wait - SLACK for worse in worsenings)
 
     def _was_taken_without_this_service(self, earlier: Message) -> bool:
         """Return whether an escalation was acknowledged only for another service, so that this one escalates by itself."""

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
-from tests.worlds.truth import SLACK, STAYS_DOWN, Truth, Violation
+from tests.worlds.truth import PAGE_AGAIN, SLACK, STAYS_DOWN, Truth, Violation
 from tests.worlds.world import ABSENCES, FALLBACK_SECONDS, MUTES, Destination, Event, Service
 
 
@@ -61,6 +61,7 @@ class _OwedMessages:
             yield from self._paged_after_mute(spell, due_at)
             yield from self._paged_after_resolve(spell, due_at)
             yield from self._paged_after_restore(spell, due_at)
+            yield from self._paged_when_worse(spell, due_at)
             yield from self._stays_down(spell, stays_down_at)
             yield from self._fallback(spell, due_at)
             yield from self._fallback_after_recovery(spell, due_at)
@@ -219,6 +220,24 @@ class _OwedMessages:
             return []
         is_paged = any(each.kind == "page" for each in self._naming(spell.since - 1, by))
         return self._demand(is_paged, "paged_after_restore", by, "page after the restore")
+
+    def _paged_when_worse(self, spell: Spell, due_at: float) -> Iterator[Violation]:
+        """A check that goes down everywhere after the page pages again, unless somebody acknowledges after that."""
+        truth, service = self.truth, self.service
+        if self.is_return or service.needs:
+            return
+        for worse in truth.worsenings(service, spell.until):
+            has_worked_since_page = due_at + service.every < worse.at
+            if not has_worked_since_page:
+                continue
+            # The addresses that failed first are probed again only after an interval.
+            again_at = truth.page_due(service, worse.at, service.every)
+            if not truth.is_surely_acknowledged(service, self.outage, worse.at - 1):
+                again_at = max(again_at, truth.timer(due_at, PAGE_AGAIN))
+            by = truth.delivered_by(self.destination, again_at)
+            if by < min(spell.until, worse.end) and not self._is_acknowledged(worse.at, by):
+                is_paged = any(each.kind == "page" for each in self._naming(worse.at, by))
+                yield from self._demand(is_paged, "paged_when_worse", by, "page since it has got worse")
 
     def _stays_down(self, spell: Spell, due_at: float) -> list[Violation]:
         truth = self.truth

@@ -57,6 +57,22 @@ def _some_addresses(rng: Random, world: World, at: float) -> World:
     return with_events(with_service(world, service), *events)
 
 
+def _gets_worse(rng: Random, world: World, at: float) -> World:
+    """One check or address of a service fails, and somebody may acknowledge that. Then all of them fail."""
+    if rng.random() < 0.5:
+        service = replace(world.services[0], has_extra_check=True)
+        narrow = Event(at, "error", service.name, spares_extra_check=True)
+    else:
+        service = replace(world.services[0], addresses=rng.choice([2, 3]))
+        narrow = Event(at, "error", service.name, spared_addresses=service.addresses - 1)
+    lead = seconds_to_page(service)
+    narrow = replace(narrow, seconds=lead + service.every + 30)
+    events = [narrow, Event(narrow.end, "error", service.name, lead + service.every + 130)]
+    if rng.random() < 0.6:
+        events.append(Event(at + lead + 15, "acknowledge", service.name))
+    return with_events(with_service(world, service), *events)
+
+
 def _narrow_mute(rng: Random, world: World, at: float) -> World:
     """One check, address or zone of a service fails and is muted, perhaps after its page. The outage may spread."""
     only = rng.choice(["check", "check", "address", "zone"])
@@ -120,6 +136,7 @@ PARTIAL_PLOTS: dict[Plot, float] = {
     _chronic: 1,
     _flaky_return: 1,
     _some_addresses: 2.5,
+    _gets_worse: 2.5,
     _narrow_mute: 4,
     _lost_pings: 1.5,
     _unrouted: 1.5,

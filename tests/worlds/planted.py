@@ -45,8 +45,8 @@ FAULTS = {
     ),
     "a_pager_is_not_woken_again": Fault(
         "cfa.delivery.pager_keys:change_in_pager",
-        "page_keys += 1",
-        "page_keys = 1",
+        "latest_page = record.next_page",
+        "latest_page = 1",
     ),
     "a_follower_relies_on_another_teams_page": Fault(
         "cfa.delivery.facts:_facts_of",

@@ -28,7 +28,7 @@ def pager(at, action, text="", key="i-1", severity="critical"):
 
 def alert(at, ends_at):
     body = {
-        "labels": {"severity": "page"},
+        "labels": {"severity": "page", "service": "oak"},
         "annotations": {"description": "PAGE oak"},
         "generatorURL": "/incidents/i-1",
     }

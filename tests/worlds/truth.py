@@ -36,6 +36,8 @@ RETURN = 1800.0
 """A failure this soon after an all-clear is a return."""
 STAYS_DOWN = 120.0
 """A return pages after this time."""
+PAGE_AGAIN = 120.0
+"""An unacknowledged outage that has got worse pages again this long after its page."""
 HOLD = 600.0
 """A return ends after this time without a failure."""
 SHORT_OUTAGE = 120.0
@@ -167,6 +169,15 @@ class Truth:
     def outages(self, service: Service, before: float = inf) -> list[Event]:
         """Return the outages of a service that began before a time."""
         return [event for event in self._outages[service.name] if event.at < before]
+
+    def worsenings(self, service: Service, until: float = inf) -> list[Event]:
+        """Return the failures by then in which a check is down at all addresses that was not in the failure before."""
+        failures = sorted(self.world.happenings(OUTAGES, service.name))
+        return [
+            later
+            for earlier, later in pairwise(failures)
+            if later.at <= until and later.checks_down_everywhere(service) - earlier.checks_down_everywhere(service)
+        ]
 
     def needed_by(self, service: Service) -> list[Service]:
         """Return the services that one needs, also through others."""
@@ -522,6 +533,7 @@ class Truth:
         return not service.needs and any(
             service.name in act.services
             and not self.acts(("restore",), act.at, by)
+            and all(self.page_due(service, worse.at) + service.every < act.at for worse in self.worsenings(service, by))
             and len({self.services[name].team for name in act.services | act.others}) == 1
             and all(
                 any(

@@ -159,6 +159,12 @@ class Event:
             return (FIRST_TARGET,)
         return service.targets[: len(service.targets) - self.spared_addresses]
 
+    def checks_down_everywhere(self, service: Service) -> set[str]:
+        """Return the checks that fail at all addresses in this outage, each by the name of its first target."""
+        if self.kind == "flaky" or self.spared_addresses:
+            return set()
+        return set(self.failing_targets(service)) & {FIRST_TARGET, EXTRA_CHECK}
+
     def __str__(self) -> str:
         text = STORY[self.kind].format(
             self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location

@@ -10,9 +10,10 @@ from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
-from cfa.delivery.destinations.alert import build_alert, fingerprint
+from cfa.delivery.destinations.alert import build_alert, fingerprint, rfc3339
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.incidents.notification import Notification, PagerEntry
+from cfa.messages.labels import CAUSE_LABEL
 from cfa.messages.message import MessageContext
 from cfa.messages.narrowing import narrowed
 
@@ -47,6 +48,10 @@ class AlertmanagerDestination:
 
         open_entries = [entry for told in notification.told for entry in told.entries]
         alerts = self._alerts(notification, open_entries, open_until)
+        for alert in alerts:
+            # Alertmanager passes on an alert with an old start at once, perhaps before its cause can inhibit it.
+            if CAUSE_LABEL in alert["labels"]:
+                alert["startsAt"] = rfc3339(now)
         alerts += self._alerts(notification, notification.ended, ended_at)
         if alerts:
             await self._poster.post(alerts)

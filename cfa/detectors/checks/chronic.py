@@ -19,6 +19,9 @@ from cfa.detectors.checks.vote import GRACE_SECONDS
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.wire.incident import Severity
 
+MISSING_FAILURES = 10
+"""The failure is over once so many probes in a row have succeeded that this many would have failed at its rate."""
+
 
 class ChronicRule(msgspec.Struct, array_like=True):
     """One service's chronic alert, if it has one, and the test that collects the evidence for it.
@@ -48,6 +51,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
             alert.end(Signal.RECOVERED, ended_at, RECOVERED)
             ended.append(alert)
             self.reset()
+        elif alert:
+            _follow_recovery(alert)
 
         failure = self.isolated
         if failure and now - failure.example.at > _seconds_to_confirm(votes, failure, now):
@@ -107,6 +112,15 @@ class ChronicRule(msgspec.Struct, array_like=True):
         if not alert.has_fired or severity == "page":
             alert.severity = severity
             votes.fire(alert, reason)
+
+
+def _follow_recovery(alert: Alert) -> None:
+    """Count the service as working once enough failures have not come. Its alert is watched for much longer."""
+    counts = alert.counts
+    failure_share = counts.failures / max(1, counts.attempts - counts.successes_since)
+    has_recovered = counts.successes_since * failure_share >= MISSING_FAILURES
+    alert.is_failing = not has_recovered
+    alert.recovered_at = counts.last_failure_at if has_recovered else None
 
 
 def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:

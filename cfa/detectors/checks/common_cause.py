@@ -7,6 +7,7 @@ joined an incident gets an update there, or a page of its own.
 from collections.abc import Sequence
 
 from cfa.detectors.checks.alert import Alert
+from cfa.incidents.needs import Needs
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
 
@@ -41,7 +42,7 @@ class CommonCause:
         is_needed = alert.service in self._needed
         return began_together or shares_endpoint or is_needed or self._is_follower(alert)
 
-    def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float) -> bool:
+    def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float, needs: Needs) -> bool:
         """Return whether an alert may join ``paged``, the incident of the failing ones, which has already paged.
 
         ``last_healthy_at`` is when the alert's service was last seen to work.
@@ -49,10 +50,11 @@ class CommonCause:
         Somebody may have acknowledged that page in a pager, where updates then wake nobody. So an outage that began
         after the page needs a new incident.
         """
-        # A follower, which needs one of the failing services, may join at any time. It still gets its own page at a
-        # destination that was not paged for the needed service, or if it goes on failing after that service recovers.
-        if self._is_follower(alert):
-            return True
+        # A follower may join after the page, if a failing service that it needs explains its failure. It still gets its
+        # own page at a destination that was not paged for that service, or if it goes on failing after that recovers.
+        for needed in self._services & self._inventory.dependencies_of(alert.service):
+            if needs.is_in_reach(paged.incident, needed, alert.service, alert.started_at):
+                return True
         if not self.is_related(alert):
             return False
         # Later messages of the incident may have been mere updates, so only the time of the first one counts.

@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.checks import extent
 from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.describe import IncidentWriter, recorded_outage
@@ -26,6 +27,7 @@ from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedT
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.votes import Environment
+from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
@@ -306,6 +308,20 @@ class CheckDetector:
         # ``unknown_seconds`` is the age at which a check's result says nothing about the present.
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
         return self.is_failing(incident, service, since=at - max_age)
+
+    def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
+        """Return the checks of a service's alert in an incident that are down at all of their addresses."""
+        alert = self._alert_in(incident, service)
+        return extent.total_failures(self.monitor(service), alert, self._now()) if alert else []
+
+    def widely_failing_since(self, incident: Incident, service: str) -> float | None:
+        """Return since when a service's alert in an incident has been wide enough to break other services, or None."""
+        alert = self._alert_in(incident, service)
+        return extent.widely_failing_since(self.monitor(service), alert, self._now()) if alert else None
+
+    def _alert_in(self, incident: Incident, service: str) -> Alert | None:
+        alerts = self._active[service].alerts if service in self._active else []
+        return next((alert for alert in alerts if alert.incident_id == incident.id), None)
 
     def incidents(self) -> list[Incident]:
         """Return the open and the recently closed incidents."""

@@ -126,7 +126,9 @@ class IncidentGroups:
         others = [] if is_muted else self._companions(alert, unassigned, at)
 
         if earlier_id := self._returns_to(alert, at):
-            returning = [other for other in others if self._returns_to(other, at) == earlier_id]
+            own_cause = CommonCause([alert], self._inventory)
+            related = [other for other in others if own_cause.is_related(other)]
+            returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
         # A muted or a chronic alert gets an incident to itself.
         if is_muted or alert.kind == "chronic":
@@ -156,8 +158,8 @@ class IncidentGroups:
             if not failing:
                 continue
             cause = CommonCause(failing, self._inventory)
-            if cause.may_join(alert, triaged, self._healthy_at(alert)):
-                joining = [other for other in others if cause.may_join(other, triaged, self._healthy_at(other))]
+            if self._may_join(alert, cause, triaged):
+                joining = [other for other in others if self._may_join(other, cause, triaged)]
                 group = self.state.open[name]
                 open_alerts = group.add([alert, *joining], members)
                 return [self._update(group, open_alerts, "joined", at)]
@@ -167,6 +169,9 @@ class IncidentGroups:
         own_cause = CommonCause([alert], self._inventory)
         together = [other for other in others if own_cause.is_related(other)]
         return self._open([alert, *together], members, at, tuple(related_services))
+
+    def _may_join(self, alert: Alert, cause: CommonCause, triaged: TriagedIncident) -> bool:
+        return cause.may_join(alert, triaged, self._healthy_at(alert), self._triage.needs)
 
     def _paged_and_failing(self, triaged: TriagedIncident, alerts: list[Alert], at: float) -> list[Alert]:
         """Return those of an incident's open alerts whose page can stand for another outage.
@@ -223,16 +228,17 @@ class IncidentGroups:
         return resolution.incident_id
 
     def _return(self, earlier_id: str, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
-        """Put alerts that have returned into their earlier incident, and reopen that incident if it has closed."""
+        """Put alerts that have returned into their earlier incident, or into a new one if that is about others now."""
         for alert in alerts:
             alert.become_return()
-        event_name: EventName
-        if earlier_id in self.state.open:
+        event_name: EventName = "reopened"
+        if earlier_id not in self.state.open:
+            group = self._reopen(earlier_id, alerts, at)
+        elif self._may_rejoin(alerts[0], earlier_id, members, at):
             group = self.state.open[earlier_id]
             event_name = "updated"
         else:
-            group = self._reopen(earlier_id, alerts, at)
-            event_name = "reopened"
+            group = self._continue_in(self._new_incident_for_returns(alerts, at), earlier_id)
         open_alerts = group.add(alerts, members)
         returned = self._update(group, open_alerts, RETURNED, at, event_name)
         # With a long page_after, a return may have lasted long enough to page by the time that it fires. Then only the
@@ -242,20 +248,37 @@ class IncidentGroups:
             return [self._update(group, open_alerts, STAYS_DOWN, at, "paged")]
         return [returned]
 
+    def _may_rejoin(self, alert: Alert, open_id: str, members: Members, at: float) -> bool:
+        """Return whether a return may join an open incident, which takes the same evidence as a first failure.
+
+        That two services once failed together says nothing about why they fail now.
+        """
+        failing = [member for member in members.get(open_id, []) if member.is_failing]
+        triaged = self._triage.incidents.get(open_id)
+        if not failing or triaged is None or self._is_muted(alert, at):
+            return False
+        return self._may_join(alert, CommonCause(failing, self._inventory), triaged)
+
     def _reopen(self, closed_id: str, alerts: list[Alert], at: float) -> Group:
         """Return an open group for alerts that return to a closed incident."""
-        details = self._details(alerts)
-        do_all_return = set(self.state.closed[closed_id].services) <= set(details["services"])
+        do_all_return = set(self.state.closed[closed_id].services) <= {alert.service for alert in alerts}
         if do_all_return:
-            incident = reopen_incident(self.state.closed.pop(closed_id), at, details["first_failure_at"])
+            first_failure_at = min(alert.started_at for alert in alerts)
+            incident = reopen_incident(self.state.closed.pop(closed_id), at, first_failure_at)
         else:
-            # The closed incident stays on record for its other services, so the returns get a new one. WATCH opens it
-            # without a page, because a return pages only if it lasts.
-            events = self._new_incident(Detection(AlarmSignal.WATCH, RETURNED, at, details), alerts[0])
-            incident = events[-1].incident
-        # If other services of the closed incident return later, they must join this open incident.
+            # The closed incident stays on record for its other services.
+            incident = self._new_incident_for_returns(alerts, at)
+        return self._continue_in(incident, closed_id)
+
+    def _new_incident_for_returns(self, alerts: list[Alert], at: float) -> Incident:
+        # WATCH opens it without a page, because a return pages only if it lasts.
+        detection = Detection(AlarmSignal.WATCH, RETURNED, at, self._details(alerts))
+        return self._new_incident(detection, alerts[0])[-1].incident
+
+    def _continue_in(self, incident: Incident, earlier_id: str) -> Group:
+        """Return a group for an incident of returns. Later returns from the earlier incident are compared with it."""
         for service, resolution in self.state.resolved.items():
-            if resolution.incident_id == closed_id:
+            if resolution.incident_id == earlier_id:
                 self.state.resolved[service] = Resolution(incident.id, resolution.at)
         self.state.open[incident.id] = Group(incident)
         return self.state.open[incident.id]

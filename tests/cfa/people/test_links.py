@@ -200,7 +200,7 @@ async def test_a_page_that_was_held_up_arrives_with_a_working_link(tmp_path, awa
 async def test_a_page_that_was_held_up_until_after_a_return_covers_it(company, others):
     company.away.add("ops")
     await company.run(6, "db", *others)
-    await company.run(15, *others)
+    await company.run(15)
     await company.run(10, "db", *others)
     company.away.clear()
     await company.tap(await company.page("db", *others))

@@ -1,5 +1,4 @@
 about: Maintenance overruns its window. The service and the one that needs it are paged one by one.
-breaks: [one_cause_pages_twice_after_a_mute]
 world:
   services:
   - {name: oak, every: 10}

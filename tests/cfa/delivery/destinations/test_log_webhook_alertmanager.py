@@ -140,8 +140,8 @@ def test_labels_are_bounded_and_their_fingerprint_is_stable() -> None:
 
 
 @contextlib.asynccontextmanager
-async def alertmanager(folder: Path, receiver_url: str) -> AsyncIterator[str]:
-    """Debian's Alertmanager with one webhook receiver; yields its URL."""
+async def alertmanager(folder: Path, receiver_url: str, configuration: str = "") -> AsyncIterator[str]:
+    """Debian's Alertmanager, by default with one webhook receiver; yields its URL."""
     binary = shutil.which("prometheus-alertmanager") or shutil.which("alertmanager")
     if binary is None:
         message = "no prometheus-alertmanager on this machine"
@@ -150,7 +150,8 @@ async def alertmanager(folder: Path, receiver_url: str) -> AsyncIterator[str]:
         pytest.skip(message)
     config = folder / "alertmanager.yml"
     config.write_text(
-        "route: {receiver: us, group_by: [incident], group_wait: 0s, group_interval: 1s, repeat_interval: 1h}\n"
+        configuration
+        or "route: {receiver: us, group_by: [incident], group_wait: 0s, group_interval: 1s, repeat_interval: 1h}\n"
         f"receivers: [{{name: us, webhook_configs: [{{url: '{receiver_url}/am', send_resolved: true}}]}}]\n"
     )
     url = f"http://127.0.0.1:{free_port()}"

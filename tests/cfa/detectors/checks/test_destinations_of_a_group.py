@@ -59,7 +59,7 @@ def test_a_follower_that_outlasts_its_cause_pages_those_who_had_only_an_update()
         name: [news[1:] for news in story.news(name) if news[0] == "trigger"] for name in ("webhook", "shop-webhook")
     }
     assert pages == {"webhook": [("down", 60), ("outlasted_cause", 660)], "shop-webhook": [("down", 360)]}
-    assert story.pager_events("pagerduty")[-2:] == [("resolve", 660), ("trigger", 660)]
+    assert story.to("pagerduty")[-1].events == (("trigger", ".page-2"), ("resolve", ""))
 
 
 def acknowledged_while_shop_is_pending():
@@ -105,8 +105,8 @@ def test_a_return_wakes_a_pager_at_once_and_again_for_each_further_one_that_last
         ("resolve", 20),
         ("trigger", 103),
         ("trigger", 220),
-        ("resolve", 520),
         ("trigger", 520),
+        ("resolve", 1150),
         ("resolve", 1150),
     ]
 
@@ -135,7 +135,7 @@ def test_twenty_services_that_return_together_are_one_alert_in_a_pager_and_one_p
     story.run(900, lambda probe: 70 <= probe.second < 250 or probe.second >= 490, step=3)
     assert [kind for kind in story.kinds("webhook") if kind != "update"] == ["trigger", "resolve", "trigger"]
     actions = [action for action, _ in story.pager_events("pagerduty") if action != "update"]
-    assert actions == ["trigger", "resolve", "trigger", "resolve", "trigger"]  # the later returns wake it once more
+    assert actions == ["trigger", "resolve", "trigger", "trigger"]  # the later returns wake it once more
 
 
 def test_an_all_clear_leaves_out_a_service_that_is_down_in_another_incident():
@@ -193,7 +193,7 @@ def test_an_acknowledged_return_does_not_wake_a_pager_again_when_it_lasts():
     story.act("acknowledge", story.sent[-1].incident.id)
     story.run(130, down("shop"))
     actions = [action for action, _ in story.pager_events("pagerduty")]
-    assert actions == ["trigger", "resolve", "trigger", "update", "trigger"]
+    assert actions == ["trigger", "resolve", "trigger", "update"]
 
 
 @pytest.mark.parametrize(("moves_at", "kind"), [(0, "update"), (15, "trigger"), (35, "trigger")])
@@ -214,4 +214,4 @@ def test_a_service_that_moves_to_a_pager_opens_a_new_alert():
     story.run(30, down("blog", "shop"))
     story.restart({"blog": {"notify": PAGER}, "shop": {"notify": PAGER}})
     story.run(5, down("blog", "shop"))
-    assert [action for action, _ in story.pager_events("blog-pagerduty")] == ["trigger", "resolve", "trigger"]
+    assert [sent.events for sent in story.to("blog-pagerduty")] == [(("trigger", ""),), (("trigger", ".page-2"),)]

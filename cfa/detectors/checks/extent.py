@@ -1,0 +1,59 @@
+"""Say how much of a service an alert is about: which checks are down everywhere, and whether most requests fail (pure).
+
+A *target* is one check at one address, and its *votes* are the latest results of each location.
+"""
+
+from cfa.detectors.checks.alert import NO_ADDRESS, Alert, TargetKey
+from cfa.detectors.checks.monitor import ServiceMonitor
+from cfa.detectors.checks.target import Target
+from cfa.incidents.evidence import TotalFailure
+from fivenines_core.wire.marks import NEVER
+
+WIDE_SHARE = 0.5
+"""A service that fails this share of its requests can explain the failure of one that needs it."""
+
+
+def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[TotalFailure]:
+    """Return the checks of an outage's alert that are down at all of their addresses."""
+    # Without a down_span, the service fails only some of its probes. Two failures in a row are normal then.
+    if alert.kind != "outage" or alert.down_span is None:
+        return []
+    failures = []
+    for check in sorted({key.check for key in alert.targets} & monitor.results.checks.keys()):
+        deciding = _deciding_targets(monitor, check, now)
+        if not deciding or not all(target.is_down for target in deciding):
+            continue
+        since = max(target.down_from for target in deciding)
+        until = min(target.down_until for target in deciding)
+        worked_at = max((vote.good_at for target in deciding for vote in target.votes.values()), default=NEVER)
+        has_lasted = until - since >= monitor.votes.page_after(now)
+        failures.append(TotalFailure(check, since, worked_at, has_lasted))
+    return failures
+
+
+def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> float | None:
+    """Return since when a check has been down everywhere, or half of the requests have failed. None if neither holds."""
+    if failures := total_failures(monitor, alert, now):
+        return min(failure.since for failure in failures)
+    targets = [target for check in monitor.results.checks for target in _deciding_targets(monitor, check, now)]
+    if alert.down_span is None:
+        # The alert's counts are those of its failing targets, each of which fails only some of its probes.
+        share_at_each = alert.counts.failures / max(1, alert.counts.attempts)
+        failing_targets = len(alert.targets) * share_at_each
+        since = alert.unbroken_since or alert.started_at
+    else:
+        down = [target for target in targets if target.is_down]
+        failing_targets = len(down)
+        since = max((target.down_from for target in down), default=NEVER)
+    return since if targets and failing_targets >= WIDE_SHARE * len(targets) else None
+
+
+def _deciding_targets(monitor: ServiceMonitor, check: str, now: float) -> list[Target]:
+    """Return the targets that say whether a check works: its addresses in use, or its DNS lookup while that fails."""
+    targets = monitor.results.checks[check].targets
+    lookup = targets.get(NO_ADDRESS)
+    # For a check with one address, this target has all of its results.
+    if lookup and (lookup.is_down or len(targets) == 1):
+        return [lookup]
+    addresses = [address for address in targets if address != NO_ADDRESS]
+    return [targets[address] for address in addresses if not monitor.results.is_retired(TargetKey(check, address), now)]

@@ -1,0 +1,183 @@
+"""A page or an acknowledgement covers only what its reader could know."""
+
+import pytest
+
+from tests.cfa.detectors.checks.story import Story, down
+
+PAGER = {"pagerduty": {"routing_key": "a" * 32}}
+THREE_CHECKS = {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("sitemap", "cart", "pay")]}
+
+
+def failing(*checks):
+    return lambda probe: probe.check in checks
+
+
+def pages(story, destination="log"):
+    return [(reason, second) for kind, reason, second in story.news(destination) if kind == "trigger"]
+
+
+def acknowledge(story):
+    story.act("acknowledge", story.sent[0].incident.id)
+
+
+def with_failing_sitemap():
+    story = Story({"shop": THREE_CHECKS | {"remind": "off"}}, notify=[PAGER])
+    story.run(30, failing("sitemap"))
+    return story
+
+
+def test_an_acknowledged_alert_pages_at_once_and_loses_its_acknowledgement():
+    story = with_failing_sitemap()
+    acknowledge(story)
+    story.run(200, failing("sitemap", "pay"))
+    assert pages(story) == [("down", 3), ("worse", 33)]
+    page = next(sent for sent in story.to("pagerduty") if sent.reason == "worse")
+    assert page.events == (("trigger", ".page-2"),)
+    assert page.incident.acknowledged_at is None
+    assert "This has got worse since the last page." in story.text(page)
+
+
+def test_both_keys_stay_open_until_the_service_recovers():
+    story = with_failing_sitemap()
+    acknowledge(story)
+    story.run(30, failing("sitemap", "pay"))
+    acknowledge(story)
+    assert story.to("pagerduty")[-1].events == (("update", ""), ("update", ".page-2"))
+    story.restart()
+    story.run(30)
+    assert story.to("pagerduty")[-1].events == (("resolve", ""), ("resolve", ".page-2"))
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_an_unacknowledged_alert_gets_an_update_and_a_page_two_minutes_after_the_first(restarts):
+    story = with_failing_sitemap()
+    story.run(20, failing("sitemap", "pay"))
+    if restarts:
+        story.restart()
+    story.run(200, failing("sitemap", "pay"))
+    assert story.news() == [("trigger", "down", 3), ("update", "worse", 33), ("trigger", "worse", 123)]
+
+
+def test_an_acknowledgement_after_the_update_prevents_the_page():
+    story = with_failing_sitemap()
+    story.run(20, failing("sitemap", "pay"))
+    acknowledge(story)
+    story.run(200, failing("sitemap", "pay"))
+    assert pages(story) == [("down", 3)]
+
+
+def test_a_check_that_works_again_before_the_two_minutes_are_over_does_not_page():
+    story = with_failing_sitemap()
+    story.run(20, failing("sitemap", "pay"))
+    story.run(200, failing("sitemap"))
+    assert pages(story) == [("down", 3)]
+
+
+@pytest.mark.parametrize(("healthy_seconds", "count"), [(500, 2), (700, 3)])
+def test_the_same_check_makes_it_worse_again_only_after_ten_minutes(healthy_seconds, count):
+    story = with_failing_sitemap()
+    for _ in range(2):
+        acknowledge(story)
+        story.run(20, failing("sitemap", "pay"))
+        story.run(healthy_seconds, failing("sitemap"))
+    assert len(pages(story)) == count
+
+
+def test_a_database_and_five_dependants_with_slow_checks_are_one_page():
+    def dependant(name):
+        checks = [{"url": f"http://{name}.example/{every}", "every": f"{every}s"} for every in (5, 30, 60)]
+        return {"checks": checks, "needs": "db"}
+
+    story = Story({"db": {}} | {f"app-{number}": dependant(f"app-{number}") for number in range(5)}, notify=[PAGER])
+    story.run(61)
+    story.run(8, lambda _: True)
+    acknowledge(story)
+    story.run(400, lambda _: True)
+    assert [action for action, _ in story.pager_events("pagerduty")].count("trigger") == 1
+
+
+class AddressStory(Story):
+    """Each address of a service is probed every second. ``failing`` has the numbers of those that fail."""
+
+    def __init__(self, count, **others):
+        self.addresses = [f"10.0.0.{number + 1}:80" for number in range(count)]
+        self.failing = set()
+        super().__init__({"db": {"checks": [{"url": "http://db.example/", "addresses": self.addresses}]}, **others})
+
+    def readings(self, second, location, rule, phase=0):
+        """Return the results of the other services, and one for each address of db."""
+        readings = super().readings(second, location, lambda probe: None if probe.service == "db" else rule(probe))
+        for number, address in enumerate(self.addresses):
+            self.address_of = lambda _, address=address: address
+            fails = number in self.failing
+            readings += super().readings(
+                second, location, lambda probe, fails=fails: fails if probe.service == "db" else None
+            )
+        self.address_of = lambda _: None
+        return readings
+
+    def fail(self, seconds, addresses, rule=lambda _: False):
+        """Let time pass while the addresses with these numbers fail."""
+        self.failing = set(addresses)
+        self.run(seconds, rule)
+
+
+def test_one_acknowledged_address_does_not_hide_all_three():
+    story = AddressStory(3)
+    story.fail(30, [0])
+    acknowledge(story)
+    story.fail(30, [0, 1])
+    story.fail(30, [0, 1, 2])
+    assert pages(story) == [("down", 3), ("worse", 63)]
+
+
+def test_a_rolling_restart_of_ten_addresses_is_one_page():
+    story = AddressStory(10)
+    story.fail(20, [0])
+    acknowledge(story)
+    for number in range(1, 10):
+        story.fail(20, [number])
+    assert pages(story) == [("down", 3)]
+
+
+@pytest.mark.parametrize(("addresses", "is_explained"), [([0], False), ([0, 1], True), ([0, 1, 2], True)])
+def test_a_needed_service_explains_a_failure_only_if_half_of_its_requests_fail(addresses, is_explained):
+    story = AddressStory(3, shop={"needs": "db"})
+    story.fail(60, addresses)
+    story.fail(20, addresses, down("shop"))
+    assert story.news()[-1] == (("update", "follows", 63) if is_explained else ("trigger", "down", 63))
+
+
+def test_a_follower_pages_once_its_cause_has_narrowed_to_one_address():
+    story = AddressStory(3, shop={"needs": "db"})
+    story.fail(60, [0, 1, 2])
+    story.fail(60, [0, 1, 2], down("shop"))
+    story.fail(60, [0], down("shop"))
+    assert [reason for reason, _ in pages(story)] == ["down", "outlasted_cause"]
+
+
+@pytest.mark.parametrize(("seconds_later", "kind"), [(280, "update"), (320, "trigger")])
+def test_a_needed_service_explains_only_a_failure_that_begins_within_five_minutes(seconds_later, kind):
+    story = Story({"db": {}, "shop": {"needs": "db"}})
+    story.run(seconds_later, down("db"))
+    story.run(20, down("db", "shop"))
+    assert story.kinds() == ["trigger", kind]
+
+
+def test_the_end_of_an_overrun_window_is_one_page_for_the_database():
+    apps = {f"app-{number}": {"needs": "db"} for number in range(5)}
+    story = Story({"db": {"every": "10s"}, **apps}, notify=[PAGER])
+    story.maintain("db", 42)
+    story.run(90, lambda _: True)
+    assert [(sent.incident.services, sent.events) for sent in story.to("pagerduty")] == [(("db",), (("trigger", ""),))]
+
+
+def test_a_return_does_not_join_an_incident_only_because_they_once_failed_together():
+    story = Story({"pay": {}, "shop": {}})
+    story.address_of = lambda _: "10.0.0.1"
+    story.run(20, down("pay", "shop"))
+    story.run(30)
+    story.run(30, down("pay"))
+    story.run(30, down("pay", "shop"))
+    open_incidents = [incident for incident in story.evaluator.incidents() if incident.state == "open"]
+    assert sorted(incident.services for incident in open_incidents) == [("pay",), ("shop",)]
