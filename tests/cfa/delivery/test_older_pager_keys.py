@@ -11,7 +11,7 @@ import msgspec
 from cfa.engine.evaluator import Evaluator
 from cfa.state.older_notifications import decode_notification
 from tests.cfa.detectors.checks.story import Story
-from tests.cfa.engine.test_older_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 
 SERVICES = {
     "blog": {},

@@ -1,5 +1,4 @@
-about: A silence ends while the service is still down. The page is added to PagerDuty's open alert, which wakes nobody if
-  it was acknowledged there.
+about: A service still fails after a mute. Its page must wake somebody, although the pager has the first one open.
 world:
   services:
   - {name: oak}

@@ -1,5 +1,4 @@
-about: A follower joins an acknowledged alert in PagerDuty, and is silenced. Its cause recovers, but the alert stays open
-  for a service that PagerDuty was never told about.
+about: A follower joins an acknowledged alert in PagerDuty, and is silenced. The alert must end with its cause.
 world:
   services:
   - {name: alder, address: 192.0.2.2, every: 30, within: 10}

@@ -1,5 +1,4 @@
-about: A follower fails after its cause has paged. Only the text of the alert changes, so Alertmanager tells nobody, and cannot
-  route it by its service.
+about: A service joins an incident. Alertmanager can route it only if it has an alert of its own.
 world:
   services:
   - {name: oak}

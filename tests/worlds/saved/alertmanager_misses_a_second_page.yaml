@@ -1,5 +1,4 @@
-about: A service returns 25 s after its all-clear. Its alert has the same labels, and Alertmanager has not yet looked at the
-  old one's end, so it tells nobody.
+about: An incident pages twice. Alertmanager notices the second page only if its labels are new.
 world:
   services:
   - {name: oak}

@@ -1,4 +1,4 @@
-about: Maintenance overruns its window. The service and the one that needs it are paged one by one.
+about: Maintenance overruns its window. The service and the one that needs it must be one page.
 world:
   services:
   - {name: oak, every: 10}

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 from canary.client.classify import OUTCOMES
 from fivenines.cli import app
+from fivenines.commands.shared.options import load_config_or_exit, warn_of_unusable_checks
 from fivenines_core.model.masking import forget_secrets
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.own_faults import OWN_FAULTS
@@ -135,7 +136,7 @@ def test_a_remedy_names_the_key_of_the_file(tmp_path, text, key):
     assert json.loads(done.stdout)["checks"][0]["remedy"].endswith(f"or correct {key}.")
 
 
-@pytest.mark.parametrize("command", [["config", "check"], ["config", "check", "--ask"], ["up"]])
+@pytest.mark.parametrize("command", [["config", "check"], ["config", "check", "--ask"]])
 def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatch, command):
     monkeypatch.chdir(tmp_path)
     Path("fivenines.yaml").write_text("services:\n  shop:\n    - {kind: python, probe: nowhere}\n")
@@ -143,6 +144,13 @@ def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatc
     assert done.exit_code == 2
     assert done.stderr.startswith("fivenines.yaml:3: services.shop.0: ")
     assert "FAILS" not in done.stdout
+
+
+def test_at_a_start_a_check_that_cannot_run_is_only_a_warning(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("fivenines.yaml").write_text("services:\n  shop:\n    - {kind: python, probe: nowhere}\n")
+    warn_of_unusable_checks(load_config_or_exit(None, None))
+    assert capsys.readouterr().err.startswith("warning: a check cannot run: fivenines.yaml:3: services.shop.0: ")
 
 
 def test_destinations_deliver_with_secrets_from_variables(tmp_path, monkeypatch):
