@@ -70,7 +70,7 @@ FAULTS = {
     ),
     "any_restart_excuses_a_job": Fault(
         "cfa.detectors.jobs.state:Job.record_downtime",
-        "end - start > HOLD_SECONDS",
+        "end - start > held_seconds",
         "end > start",
     ),
     "downtime_ends_at_the_last_failure": Fault(
