@@ -20,7 +20,7 @@ from typing import Literal, NamedTuple
 
 from msgspec.structs import replace
 
-from cfa.incidents.alert_status import OUTLASTED, AlertStatus
+from cfa.incidents.alert_status import OUTLASTED, WORSE, AlertStatus
 from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, NotificationKind, Reported, Stage
 from fivenines_core.wire.flapping import RETURNED
 
@@ -183,7 +183,8 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     # If this destination was paged for the database, the shop that needs the database is only "named" in an update.
     if facts.has_page_for_cause:
         told = facts.reported("named", now)
-        return Step(told) if announced else Step(told, "update", FOLLOWS)
+        is_known = announced is not None and alert.reason != WORSE
+        return Step(told) if is_known else Step(told, "update", FOLLOWS)
 
     # A flapping service does not wake its team each time. A fallback or escalation destination has no earlier page that
     # an update could add to, so it is paged below.

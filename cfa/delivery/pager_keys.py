@@ -58,7 +58,10 @@ def change_in_pager(
     # The resolves come last, so that the pager is never without an open alert while a service fails.
     events = _events(action, held, keys, steps, shown) + [PagerEvent("resolve", suffix) for suffix in closed]
     entry = partial(_entry, context, keys=keys, shown=shown, ticket_labels=labels)
-    entries = {service: tuple(entry(service, suffix) for suffix in suffixes) for service, suffixes in keys.items()}
+    entries = {}
+    for service, suffixes in keys.items():
+        if told := steps[service].told:
+            entries[service] = tuple(entry(told, suffix) for suffix in suffixes)
     if action is PagerAction.LEAVE_TRACE:
         ended = [PagerEntry(WHOLE_INCIDENT, TICKET_SUFFIX, labels)]
     else:
@@ -113,7 +116,8 @@ def _add_to_page(context: PlanningContext, keys: Keys, steps: Steps, suffix: str
             suffixes.append(suffix)
         elif _is_no_longer_follower(before, told):
             # The shop has outlasted the database. The database's key need no longer wait for it.
-            keys[service] = [each for each in suffixes if each == TICKET_SUFFIX] + [suffix]
+            borrowed = {entry.suffix for entry in before.entries if entry.is_borrowed}
+            keys[service] = [each for each in suffixes if each not in borrowed] + [suffix]
         elif told.pages > before.pages and action is not PagerAction.REPEAT_PAGE:
             suffixes.append(suffix)
 
@@ -161,30 +165,35 @@ def _page_with_news(open_pages: list[str], keys: Keys, steps: Steps) -> str:
 
 
 def _entry(
-    context: PlanningContext,
-    service: str,
-    suffix: str,
-    *,
-    keys: Keys,
-    shown: Incident,
-    ticket_labels: dict[str, str],
+    context: PlanningContext, told: Reported, suffix: str, *, keys: Keys, shown: Incident, ticket_labels: dict[str, str]
 ) -> PagerEntry:
     """Return a service's entry under a key: the one that the pager has, or else a new one."""
+    service = told.service
+    is_follower = told.stage == "named"
     before = context.record.open_alert(service)
-    known_labels = {entry.suffix: entry.labels for entry in before.entries} if before else {}
-    if suffix in known_labels:
-        return PagerEntry(service, suffix, known_labels[suffix])
+    known = {entry.suffix: entry for entry in before.entries} if before else {}
+    if entry := known.get(suffix):
+        return PagerEntry(service, suffix, entry.labels, is_borrowed=entry.is_borrowed and is_follower)
+
     if not context.is_for_alertmanager:
-        return PagerEntry(service, suffix)
-    if suffix == TICKET_SUFFIX:  # the services of a ticket share one alert
-        return PagerEntry(service, suffix, ticket_labels)
-    alone = narrowed(shown, [service], context.at)
-    labels = page_labels(alone, context.region, page_number(suffix), _cause_in_page(context, service, suffix, keys))
-    return PagerEntry(service, suffix, labels)
+        labels = {}
+    elif suffix == TICKET_SUFFIX:  # the services of a ticket share one alert
+        labels = ticket_labels
+    else:
+        alone = narrowed(shown, [service], context.at)
+        labels = page_labels(alone, context.region, page_number(suffix), _cause_in_page(context, service, suffix, keys))
+    return PagerEntry(service, suffix, labels, is_borrowed=is_follower)
 
 
 def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Keys) -> str | None:
     """Return the service in the same page that this one needs. Of several, it is the one that needs the fewest."""
     needs_of = context.inventory.dependencies_of
-    in_page = [needed for needed in sorted(needs_of(service)) if suffix in keys.get(needed, ())]
-    return min(in_page, key=lambda needed: len(needs_of(needed)), default=None)
+    causes = []
+    for needed in sorted(needs_of(service) & context.tracked.alerts.keys()):
+        alert = context.tracked.alerts[needed]
+        # If they fail together, the shop may page a moment before the database.
+        is_in_page = alert.phase == "pending" or suffix in keys.get(needed, ())
+        # A return's alert stays open for ten healthy minutes, and would inhibit a service that still fails.
+        if is_in_page and not context.tracked.parts[needed].returns:
+            causes.append(needed)
+    return min(causes, key=lambda needed: len(needs_of(needed)), default=None)

@@ -75,6 +75,8 @@ class PagerEntry(msgspec.Struct, frozen=True):
     suffix: str
     labels: dict[str, str] = {}
     """The labels by which Alertmanager knows the entry, which never change. Other destinations need none."""
+    is_borrowed: bool = False
+    """True if the page is that of a service that this one needs. The entry ends once the service has its own page."""
 
 
 class Reported(msgspec.Struct, frozen=True):

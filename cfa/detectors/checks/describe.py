@@ -224,7 +224,13 @@ class IncidentWriter:
         fail, db comes first and is the cause.
         """
         dependents = Counter(name for alert in alerts for name in self._inventory.dependencies_of(alert.service))
-        ordered = sorted(alerts, key=lambda alert: (-dependents[alert.service], alert.service))
+
+        def rank(alert: Alert) -> tuple[bool, int, str]:
+            # A service that works again, and is only being watched, is not the one to start with.
+            is_watched = alert.recovered_at is not None and alert.returns is not None
+            return is_watched, -dependents[alert.service], alert.service
+
+        ordered = sorted(alerts, key=rank)
         first = ordered[0]
         is_needed_by_all_others = len(alerts) > 1 and dependents[first.service] == len(alerts) - 1
         # If a single location cannot reach these services, the cause is that location and not one of the services.

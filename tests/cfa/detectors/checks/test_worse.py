@@ -181,3 +181,40 @@ def test_a_return_does_not_join_an_incident_only_because_they_once_failed_togeth
     story.run(30, down("pay", "shop"))
     open_incidents = [incident for incident in story.evaluator.incidents() if incident.state == "open"]
     assert sorted(incident.services for incident in open_incidents) == [("pay",), ("shop",)]
+
+
+def test_a_service_keeps_its_own_page_open_while_it_follows_a_cause_and_outlasts_it():
+    story = Story({"db": {}, "shop": THREE_CHECKS | {"needs": "db"}}, notify=[PAGER])
+    story.run(30, failing("sitemap"))
+    acknowledge(story)
+    story.run(20, failing("sitemap", "db"))
+    story.run(20, failing("sitemap", "db", "pay"))
+    assert story.news()[-1][:2] == ("update", "follows")
+    story.run(60, failing("sitemap", "pay"))
+    about_shop = [sent for sent in story.to("pagerduty") if sent.incident.services == ("shop",)]
+    assert about_shop[-1].events == (("trigger", ".page-2"),)
+    assert about_shop[-1].held == ("", ".page-2")
+
+
+ALERTMANAGER = {"alertmanager": "http://alertmanager.test/"}
+
+
+def causes_in_alertmanager(story):
+    entries = [entry for told in story.to("alertmanager")[-1].told for entry in told.entries]
+    return {entry.service: entry.labels.get("caused_by") for entry in entries}
+
+
+def test_a_service_that_pages_just_before_its_cause_is_labelled_with_it():
+    story = Story({"db": {"page_after": "5s"}, "shop": {"needs": "db"}}, notify=[ALERTMANAGER])
+    story.run(20, down("db", "shop"))
+    assert causes_in_alertmanager(story) == {"db": None, "shop": "db"}
+
+
+def test_a_cause_that_is_only_being_watched_neither_inhibits_nor_heads_a_page():
+    story = Story({"db": {}, "shop": {"needs": "db"}}, notify=[ALERTMANAGER])
+    story.run(20, down("db", "shop"))
+    story.run(30)
+    story.run(10, down("db", "shop"))
+    story.run(130, down("shop"))
+    assert set(causes_in_alertmanager(story).values()) == {None}
+    assert story.text(story.to()[-1]).startswith("PAGE shop: HTTP 500")
