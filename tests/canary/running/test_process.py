@@ -16,7 +16,6 @@ from pydantic import TypeAdapter
 from canary.client.classify import TIMEOUT_REASONS
 from canary.config import SdkConfig
 from canary.kinds.registry import AnyCheck
-from canary.running import process
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.running.fake_stack import call, free_ports, running, world
 from tests.canary.world import (
@@ -701,12 +700,16 @@ async def test_a_zone_of_any_name_gets_a_port_from_its_position(monkeypatch: pyt
             assert (await call(first, "/ready"))[0] == 200
 
 
-async def test_a_python_probe_that_is_not_installed_ends_the_process_at_once() -> None:
+async def test_a_python_probe_that_is_not_installed_is_reported_to_the_centre() -> None:
     """The alternative would be a check that silently never runs."""
     async with world() as (dns, store, collector):
         checks = TypeAdapter(tuple[AnyCheck, ...]).validate_python([{"kind": "python", "name": "q", "probe": "none"}])
-        with pytest.raises(ValueError, match=r"fivenines\.probes"):
-            await process.run(config(dns, store, (collector.url,), free_ports(), checks=checks), "az1")
+        async with running(config(dns, store, (collector.url,), free_ports(), checks=checks)) as ready:
+            await asyncio.wait_for(ready.wait(), 60)
+    report = next(batch.health.report for batch in collector.batches if batch.health and batch.health.report)
+    (unusable,) = report.unusable
+    assert unusable.check == "q"
+    assert "fivenines.probes" in unusable.detail
 
 
 async def test_a_users_service_is_resolved_by_the_system_resolver() -> None:
