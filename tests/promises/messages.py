@@ -6,8 +6,9 @@ Message = dict[str, Any]
 
 
 def incident_of(message: Message) -> str:
-    """Return PagerDuty's key, or the id of a webhook's incident."""
-    return str(message["body"].get("dedup_key") or message["body"]["incident"]["id"])
+    """Return PagerDuty's key without the number of a later page, or the id of a webhook's incident."""
+    key = str(message["body"].get("dedup_key") or message["body"]["incident"]["id"])
+    return key.partition(".page-")[0]
 
 
 def action_of(message: Message) -> str:

@@ -150,14 +150,14 @@ def test_no_prometheus_rule_label_or_annotation_is_missing(release: str, tmp_pat
 
 @pytest.mark.slow
 def test_installed_probes_are_found_by_their_entry_point(tmp_path: Path) -> None:
-    """`python -m fivenines canary run` finds the probes of an installed package in the entry point group `fivenines.probes`."""
+    """`python -m fivenines config check` finds the probes of an installed package in the entry point group `fivenines.probes`."""
     package = tmp_path / "shop-1.dist-info"
     package.mkdir()
     (package / "METADATA").write_text("Metadata-Version: 2.1\nName: shop\nVersion: 1\n", encoding="utf-8")
     (package / "entry_points.txt").write_text("[fivenines.probes]\nqueue_depth = shop:depth\n", encoding="utf-8")
     config = {"canary": {"checks": [{"kind": "python", "name": "queue", "probe": "another"}], "spool": {"dir": None}}}
     (tmp_path / "fivenines.yaml").write_text(yaml.safe_dump(config), encoding="utf-8")
-    program = [sys.executable, "-m", "fivenines", "canary", "run", "--zone", "az1", "--config", "fivenines.yaml"]
+    program = [sys.executable, "-m", "fivenines", "config", "check", "--config", "fivenines.yaml"]
     result = subprocess.run(
         program,
         check=False,

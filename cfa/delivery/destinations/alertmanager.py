@@ -76,7 +76,9 @@ def _about(notification: Notification, entries: list[PagerEntry]) -> Notificatio
     services = {entry.service for entry in entries}
     is_failing = any(part.service in services and part.state != "recovered" for part in incident.affected)
     shown = services | {incident.cause} if incident.cause and is_failing else services
-    own = replace(notification, incident=narrowed(incident, shown, notification.at), labels=entries[0].labels)
+    # An entry has no labels if its page was planned while this name stood for another kind of destination.
+    labels = entries[0].labels or notification.labels
+    own = replace(notification, incident=narrowed(incident, shown, notification.at), labels=labels)
     # The reason for one service's page, such as the end of its silence, is not true of the others.
     is_about_others = notification.announces and services.isdisjoint(notification.announces)
     if is_about_others:

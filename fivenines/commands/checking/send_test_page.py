@@ -53,7 +53,11 @@ async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult
 async def _send_to(
     destination: DestinationClient, config: CfaConfig, events: list[IncidentEvent]
 ) -> PageDeliveryResult:
-    planner, began = Planner((destination.name,), config.region), time.monotonic()
+    # The page ignores the routes, but is planned for its kind of destination: Alertmanager needs labels for each alert.
+    routes = Routes.everywhere([destination.name])
+    routes.alertmanagers = Routes.from_config(config.destinations).alertmanagers
+    planner = Planner(routes, config.region)
+    began = time.monotonic()
     try:
         for notification in (planned for event in events for planned in planner.plan(event)):
             await destination.send(notification, time.time())

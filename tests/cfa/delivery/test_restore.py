@@ -33,7 +33,10 @@ async def test_an_acknowledged_outage_pages_once(site):
     assert site.received("hook") == ["trigger shop", "resolve shop"]
     (page,) = (body for body in site.got["hook"] if body["notify"] == "trigger")
     assert page["incident"]["acknowledged_at"] is None
-    assert site.events("pager", incident) == [("resolve", incident), ("trigger", incident), ("resolve", incident)]
+    (action, new_key), *resolves = site.events("pager", incident)
+    assert action == "trigger"
+    assert new_key.startswith(f"{incident}.page-17")  # numbered from the restore's time, so that it was never used
+    assert resolves == [("resolve", incident), ("resolve", new_key)]
     assert used.isdisjoint(site.keys["hook"])
 
 
