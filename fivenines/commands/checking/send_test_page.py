@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from cfa.config import CfaConfig
-from cfa.config.destinations import LOG_NAME
+from cfa.config.destinations import LOG_NAME, destinations_by_name
 from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.port import DeliveryFailed, DestinationClient
 from cfa.delivery.planning import Planner
@@ -53,9 +53,9 @@ async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult
 async def _send_to(
     destination: DestinationClient, config: CfaConfig, events: list[IncidentEvent]
 ) -> PageDeliveryResult:
-    # The page ignores the routes, but is planned for its kind of destination: Alertmanager needs labels for each alert.
-    routes = Routes.everywhere([destination.name])
-    routes.alertmanagers = Routes.from_config(config.destinations).alertmanagers
+    # The page ignores routes and severities, but not the kind of destination: Alertmanager needs its own labels.
+    settings = destinations_by_name(config.destinations)[destination.name]
+    routes = Routes({destination.name: settings.model_copy(update={"severities": ("page",)})})
     planner = Planner(routes, config.region)
     began = time.monotonic()
     try:
