@@ -207,7 +207,7 @@ def _has_page_for_cause(context: PlanningContext, alert: AlertStatus) -> bool:
 
 
 def _cause_acknowledged_by(context: PlanningContext) -> str:
-    """Return who has acknowledged the incident's cause, unless the destination hears of that as of its own alerts."""
+    """Return who has acknowledged the incident's cause, or nothing if the cause is one of the destination's alerts."""
     cause = context.tracked.incident.cause
     if cause is None or cause in context.routings or context.record.open_alert(cause):
         return ""

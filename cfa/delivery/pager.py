@@ -20,14 +20,14 @@ from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 
 
 class PageState(Enum):
-    """Whether the pager has a page of the incident open."""
+    """The state of an incident in a pager: OPEN while the pager has at least one of its pages open."""
 
     CLOSED = auto()
     OPEN = auto()
 
 
 class PagerSignal(Enum):
-    """What a message means to a pager."""
+    """The kinds of message that a pager treats differently."""
 
     PAGE = auto()
     """Somebody must be woken."""
@@ -45,7 +45,7 @@ class PagerSignal(Enum):
 
 
 class PagerAction(Enum):
-    """What a message does in a pager, apart from closing the keys whose services have recovered."""
+    """The change that a message makes in a pager. Keys whose services have recovered are closed in any case."""
 
     OPEN_PAGE = auto()
     """Open a new key, which wakes somebody."""

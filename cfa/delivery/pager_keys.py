@@ -26,7 +26,7 @@ Keys = dict[str, list[str]]
 
 
 class PagerChange(NamedTuple):
-    """What a message does in a pager. The fields are those of a notification, and ``entries`` are by service."""
+    """The events to send to a pager, and its state afterwards. ``Notification`` and ``Reported`` explain the fields."""
 
     events: tuple[PagerEvent, ...]
     held: tuple[str, ...]

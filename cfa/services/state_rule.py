@@ -13,6 +13,7 @@ from cfa.detectors.checks.status import ServiceStatus
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
 from cfa.incidents.source import Source
+from cfa.messages.description import latest_start
 from cfa.services.open_incidents import OpenIncident, is_note
 from fivenines_core.wire.api_services import JobStatus
 
@@ -131,7 +132,7 @@ def _failing_since(facts: ServiceFacts, incident: Incident) -> float:
     # A flapping service's incident dates from an earlier outage, after which the service has worked.
     part = incident.part_of(facts.service)
     if part and part.returns:
-        return max(part.returns.since, part.since or incident.first_failure_at)
+        return latest_start(part, incident)
     # A shared incident dates from whichever of its services failed first, so the service's own time is preferred.
     if _is_shared(incident) and facts.checks and facts.checks.since:
         return facts.checks.since

@@ -47,7 +47,7 @@ def complete_older(notification: Notification) -> Notification:
     completed = replace(
         notification,
         events=_pager_events(notification),
-        told=_told_after(notification, stage),
+        told=_reported_alerts(notification, stage),
         held=_HELD_AFTER[stage],
         is_from_older_release=True,
     )
@@ -93,7 +93,7 @@ def _stage_after(notification: Notification) -> Stage:
     return "returned"
 
 
-def _told_after(notification: Notification, stage: Stage) -> tuple[Reported, ...]:
+def _reported_alerts(notification: Notification, stage: Stage) -> tuple[Reported, ...]:
     incident = notification.incident
     return tuple(
         Reported(

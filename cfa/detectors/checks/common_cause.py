@@ -22,7 +22,7 @@ outage may have begun before the page, so it may join.
 
 
 class CommonCause:
-    """What some failing alerts have in common, to compare further alerts with."""
+    """The services, endpoints and start of some failing alerts, with which further alerts are compared."""
 
     def __init__(self, alerts: Sequence[Alert], inventory: Inventory) -> None:
         self._inventory = inventory
