@@ -28,10 +28,12 @@ def condensed(backlog: Sequence[Notification], at: float) -> Notification:
     last = backlog[-1]
     incident = _with_announced_recoveries(backlog)
     all_events = [event for notification in backlog for event in notification.events]
+    latest_changes = {change.service: change for notification in backlog for change in notification.changes}
     latest_state = replace(
         last if last.is_end else _most_important(backlog),
         incident=incident,
         events=_net_events(all_events, is_end=last.is_end),
+        changes=tuple(latest_changes.values()),
         told=last.told,
         ended=_still_ended(backlog),
     )

@@ -21,15 +21,18 @@ from typing import Literal, NamedTuple
 from msgspec.structs import replace
 
 from cfa.incidents.alert_status import OUTLASTED, WORSE, AlertStatus
-from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, NotificationKind, Reported, Stage
+from cfa.incidents.notification import (
+    ACKNOWLEDGED,
+    CAUSE_ACKNOWLEDGED,
+    CHANGED,
+    FOLLOWS,
+    JOINED,
+    REMINDER,
+    NotificationKind,
+    Reported,
+    Stage,
+)
 from fivenines_core.wire.flapping import RETURNED
-
-ACKNOWLEDGED = "acknowledged"
-"""The reason of an update that says who has taken an alert."""
-CAUSE_ACKNOWLEDGED = "cause_acknowledged"
-"""The reason of an update that says who has taken the alert of a needed service that is not the destination's own."""
-CHANGED = "changed"
-"""The reason of an update that says that other checks of a service fail, or that it has recovered."""
 
 
 class Owed(Enum):
@@ -75,7 +78,7 @@ class AlertFacts:
     shared_page: Reported | None
     """A page that the destination got for another alert of the incident, if that page covers this alert too."""
     was_just_named: bool
-    """True if a message named the service a moment ago, while its alert was still pending."""
+    """True if a message named the service a moment ago, before its alert called for a page."""
     needs_own_entry: bool
     """True if the destination routes each service by itself, so that being named in another's page is not enough."""
     has_page_for_cause: bool
@@ -176,7 +179,9 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
         waiting_since = page.at if page.stage == "page" else now
         told = replace(facts.reported("page", waiting_since), page_sent_at=page.page_sent_at)
         is_known = facts.was_just_named or announced is not None
-        if is_known and not facts.needs_own_entry:
+        # After a mute, a pager has the service only under its old page. The update puts it under the new one too.
+        has_only_old_page = announced is not None and alert.released_at is not None
+        if is_known and not facts.needs_own_entry and not has_only_old_page:
             return Step(told)
         return Step(told, "update", JOINED)
 

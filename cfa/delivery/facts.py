@@ -18,7 +18,7 @@ from typing import NamedTuple
 from cfa.config.hours import is_within
 from cfa.delivery.comparison import BY_ROUTE, AlertFacts
 from cfa.delivery.owed import what_is_owed
-from cfa.delivery.tracked import PlanningContext, TrackedIncident
+from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.needed_tables import services_of
 from cfa.incidents.notification import Reported
@@ -64,7 +64,10 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         # The destination knows of this alert already. The service's checks may fail one after another. To send at most
         # one update a minute about that, the failing checks count as unchanged until the minute is over.
         has_other_news = alert.changes > told.changes
-        if context.now - context.record.sent_at < UPDATE_SECONDS and not has_other_news:
+        is_too_soon = context.now - context.record.sent_at < UPDATE_SECONDS
+        # Once the service works again, such an update would be out of date.
+        is_outdated = failing_at != told.failing_at and not context.is_failing(tracked.incident, service)
+        if (is_too_soon or is_outdated) and not has_other_news:
             failing_at = told.failing_at
     else:
         # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
@@ -117,7 +120,7 @@ def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was
     # Whoever has acknowledged a page answers only for the services that they knew of.
     if _may_be_acknowledged(context, alert, page) and alert.is_firing_unmuted and not _is_known(context, alert):
         return False
-    return _is_part_of_same_failure(context.tracked, alert, page)
+    return _is_part_of_same_failure(context, alert, page)
 
 
 def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Page) -> bool:
@@ -147,39 +150,53 @@ def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
     return any(context.inventory.renames.name(name) == alert.service for name in listed)
 
 
-def _is_part_of_same_failure(tracked: TrackedIncident, alert: AlertStatus, page: _Page) -> bool:
+def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page: _Page) -> bool:
     """Return whether the alert's failure began before ``page`` was sent, or may have.
 
     ``part`` is the service's entry in the incident. Its ``returns`` is set if the service is flapping, that is, if it
     has failed again soon after a recovery.
     """
+    tracked = context.tracked
     part = tracked.parts.get(alert.service)
     if part is None:
         return False
-    # An alert can share a page only if it has the incident's own reason, or its flapping service stays down. Any other
-    # reason, such as the end of a mute or the recovery of its cause, is news that the other page did not bring.
-    if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
-        return False
-    # An ordinary failure is grouped into an incident only if it may have begun before the page, so it needs no check.
-    if not part.returns and not alert.causes:
-        return True
-    # A flapping service, or one with a cause, can join an incident at any time, so its start must be checked. An
-    # unknown start (``NEVER``) counts as earlier than any page.
+
+    # An unknown start (``NEVER``) counts as earlier than any page.
     began_at = part.returns.since if part.returns else (part.since or NEVER)
     # The page's time is recorded twice. If the system clock is set back, ``changed_at`` is moved back with it and
     # ``page_sent_at`` is not, so the earlier of the two counts.
     paged_at = min(page.told.page_sent_at, page.alert.changed_at)
-    return began_at <= paged_at
+
+    # After a mute, each service waits for its own next probe. The first page names those that are still waiting.
+    if alert.released_at is not None:
+        return max(began_at, alert.released_at) <= paged_at
+
+    # Any other special reason, such as the recovery of its cause, is news that the other page did not bring.
+    if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
+        return False
+
+    # A flapping service, or one that needs another, can join an incident at any time, so its start must be checked.
+    needs_member = not tracked.alerts.keys().isdisjoint(context.inventory.dependencies_of(alert.service))
+    if part.returns or alert.causes or needs_member:
+        return began_at <= paged_at
+
+    # An ordinary failure is grouped into an incident only if it may have begun before the page.
+    return True
 
 
 def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
-    """Return whether the latest message named the service while it was pending, a moment before its alert fired."""
+    """Return whether the latest message named the service a moment before its alert called for a page.
+
+    The alert was then still pending, or it was waiting for its first probe after a mute.
+    """
     last = context.record.last
     fired_at = alert.changed_at
     if last is None or not alert.is_firing_unmuted or fired_at - last.at > MERGE_SECONDS:
         return False
-    pending = (part.service for part in last.incident.affected if part.state == "pending")
-    return any(context.inventory.renames.name(name) == alert.service for name in pending)
+    was_being_released = alert.released_at is not None and alert.released_at <= last.at
+    state_then = "failing" if was_being_released else "pending"
+    named = (part.service for part in last.incident.affected if part.state == state_then)
+    return any(context.inventory.renames.name(name) == alert.service for name in named)
 
 
 # --- Needed services ---

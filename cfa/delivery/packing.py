@@ -10,14 +10,24 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.delivery.comparison import ACKNOWLEDGED, BY_ROUTE, CHANGED, Routing, Steps, services_still_open
+from cfa.delivery.comparison import BY_ROUTE, Routing, Steps, services_still_open
 from cfa.delivery.pager import PagerAction, pager_action
 from cfa.delivery.pager_keys import change_in_pager
 from cfa.delivery.record import Record
 from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import RESTORED
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
-from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification, NotificationKind, Reported
+from cfa.incidents.notification import (
+    ACKNOWLEDGED,
+    CHANGED,
+    FOLLOWS,
+    JOINED,
+    REMINDER,
+    Change,
+    Notification,
+    NotificationKind,
+    Reported,
+)
 from cfa.messages.labels import alert_labels
 from cfa.messages.titles import title_of
 from fivenines_core.model.formatting import duration
@@ -119,6 +129,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         origin=_origin(context, routing),
         remark=remark,
         announces=announces,
+        changes=tuple(Change(service, step.reason) for service, step in steps.items() if step.kind),
         services=_services_for_link(context, steps, shown),
         events=in_pager.events,
         ended=in_pager.ended,

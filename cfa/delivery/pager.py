@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from types import MappingProxyType
 
-from cfa.delivery.comparison import ACKNOWLEDGED, Steps, services_still_open
+from cfa.delivery.comparison import Steps, services_still_open
 from cfa.delivery.record import Record
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.notification import REMINDER, TICKET_SUFFIX, NotificationKind
+from cfa.incidents.notification import ACKNOWLEDGED, REMINDER, TICKET_SUFFIX, NotificationKind
 from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 
 

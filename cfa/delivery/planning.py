@@ -18,7 +18,7 @@ from dataclasses import replace
 import msgspec
 
 from cfa.delivery import older_releases
-from cfa.delivery.comparison import CHANGED, Routing, Steps, compare, services_still_open
+from cfa.delivery.comparison import Routing, Steps, compare, services_still_open
 from cfa.delivery.facts import MERGE_SECONDS, gather_facts
 from cfa.delivery.owed import current_routings, routed_alerts
 from cfa.delivery.packing import choose_heading, pack
@@ -28,7 +28,7 @@ from cfa.delivery.routes import Routes
 from cfa.delivery.shown_incident import shown_incident
 from cfa.delivery.tracked import IsFailing, PlanningContext, Routings, TrackedIncident
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.notification import Notification
+from cfa.incidents.notification import CHANGED, Notification
 from cfa.messages.titles import NO_INVENTORY
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory

@@ -65,6 +65,9 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
         is_own_and_pending = is_routed_here and alert.phase == "pending"
         if (is_own_and_pending or service == incident.cause) and not alert.muted_by:
             shown.add(service)
+        # The first page after a mute stands for all the services that the mute has held back.
+        if is_routed_here and alert.is_being_released and context.is_failing(incident, service):
+            shown.add(service)
 
         step = steps.get(service)
         if step is None:
@@ -126,7 +129,8 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
     recovery_states = {parts[service].has_recovered for service in ending_now if service in parts}
     shown = set()
     for service in ended:
-        was_muted_throughout = steps[service].told is None and alerts[service].muted_by
+        has_ended_in_mute = alerts[service].muted_by and alerts[service].unmuted_at is None
+        was_muted_throughout = steps[service].told is None and has_ended_in_mute
         has_ended_alike = service in parts and parts[service].has_recovered in recovery_states
         if has_ended_alike and not was_muted_throughout:
             shown.add(service)

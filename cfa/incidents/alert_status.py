@@ -83,6 +83,8 @@ class AlertStatus:
     """The ids of the silences, windows and other incidents that hold back its messages."""
     unmuted_at: Timestamp | None = None
     """When its mutes ended. ``muted_by`` stays set until a later probe fails, as the service may have recovered."""
+    released_at: Timestamp | None = None
+    """When its mutes ended, if their end is the reason for its latest page."""
     restored_at: Timestamp | None = None
     """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
@@ -107,6 +109,11 @@ class AlertStatus:
         """True if it fires and is not muted, so that destinations should know of it."""
         return self.phase == "firing" and not self.muted_by
 
+    @property
+    def is_being_released(self) -> bool:
+        """True if its mutes have ended, and it waits for a probe to show that it still fails."""
+        return self.phase != "ended" and self.unmuted_at is not None
+
     def with_page(self, reason: str, at: float, failure: int | None = None) -> Self:
         """Return a copy that calls for one more page.
 
@@ -123,6 +130,7 @@ class AlertStatus:
             changed_at=at,
             acknowledged_at=None,
             acknowledged_by=None,
+            released_at=None,
             worse_checks=(),
         )
 

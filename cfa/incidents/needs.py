@@ -22,9 +22,10 @@ from typing import NamedTuple
 
 from cfa.incidents.alert_status import OUTLASTED, WHOLE_INCIDENT, AlertStatus, Cause
 from cfa.incidents.evidence import Evidence
-from cfa.incidents.followers import MAX_LAG_SECONDS, Follower, NeededService
+from cfa.incidents.followers import MAX_LAG_SECONDS, Follower, NeededService, needs_under
 from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import MAX_WAIT_SECONDS, can_explain, services_of
+from cfa.incidents.silence import Mute, active_mutes
 from cfa.incidents.source import Source
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
@@ -108,9 +109,11 @@ class Needs:
         found = set()
         for other in self._alerts_of(needed - known):
             # If the shop was already failing when the database paged in the same incident, that page names both
-            # services. The page is then the shop's own too, so the database is not added as a cause.
+            # services. The page is then the shop's own too, so the database is not added as a cause. But a page
+            # that has been acknowledged takes in no service whose failure, such as a timeout, shows only now.
             other_paged_at = other.alert.changed_at
-            shares_the_page = other.incident.id == incident.id and began_at <= other_paged_at
+            began_before_page = other.incident.id == incident.id and began_at <= other_paged_at
+            shares_the_page = began_before_page and not other.alert.is_acknowledged
             if shares_the_page or not self.is_explaining(other.incident, other.alert, at):
                 continue
             if not self.is_in_reach(other.incident, other.service, follower, incident.failing_since(part)):
@@ -214,6 +217,14 @@ class Needs:
         return seconds
 
     # --- Maintenance of a needed service ---
+
+    def windows_of_needed(self, service: str, mutes: Mapping[str, Mute], at: float) -> list[tuple[Mute, str]]:
+        """Return a pair of window and service name for each needed service that is under maintenance at ``at``."""
+        windows = []
+        for mute in active_mutes(mutes, at):
+            region = self._evidence.expand_scope({}).get("region", "")  # even the empty scope lies in the region
+            windows += [(mute, needed) for needed in needs_under(mute, service, self._inventory, region)]
+        return windows
 
     def as_follower(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> Follower:
         """Return the alert as a :class:`Follower`, which decides whether a needed service's maintenance mutes it."""

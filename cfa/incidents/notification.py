@@ -39,6 +39,12 @@ JOINED = "joined"
 """The reason of an update that adds a service to a page that the destination has."""
 FOLLOWS = "follows"
 """The reason of an update that says that a service fails because a service that it needs is down."""
+ACKNOWLEDGED = "acknowledged"
+"""The reason of an update that says who has taken an alert."""
+CAUSE_ACKNOWLEDGED = "cause_acknowledged"
+"""The reason of an update that says who has taken the alert of a needed service that is not the destination's own."""
+CHANGED = "changed"
+"""The reason of an update that says that other checks of a service fail, or that it has recovered."""
 
 FIRST_PAGE_SUFFIX = ""
 """The suffix of the key of an incident's first page in a pager. It is empty, so the key is just the incident's id."""
@@ -126,6 +132,13 @@ class Reported(msgspec.Struct, frozen=True):
         return self.stage in ("page", "returned")
 
 
+class Change(NamedTuple):
+    """The news of one service in a message. ``reason`` is the one that a message about it alone would have."""
+
+    service: str
+    reason: str
+
+
 class PagerEvent(NamedTuple):
     """A change to one key in a pager. The key is the incident's id followed by ``suffix``."""
 
@@ -167,6 +180,8 @@ class Notification:
     """A sentence that explains the ``origin`` to the recipient."""
     announces: tuple[str, ...] = ()
     """The services whose alerts this message announces, either as a page or as an update sent in place of a page."""
+    changes: tuple[Change, ...] = ()
+    """What is new to the destination, for each service with news."""
     services: tuple[str, ...] = ()
     """The services that the message's acknowledgement link is limited to.
 

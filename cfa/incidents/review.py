@@ -19,7 +19,6 @@ from dataclasses import dataclass, replace
 
 from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, AlertStatus
 from cfa.incidents.evidence import Evidence
-from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
 from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
 from cfa.incidents.needs import Needs
@@ -168,12 +167,7 @@ class Review:
         """Return a pair of window and service name for each needed service that is under maintenance now."""
         if self.incident.severity != "page":
             return []
-        service = self.incident.service_of(alert)
-        windows = []
-        for mute in active_mutes(self.mutes, self.at):
-            region = self.evidence.expand_scope({}).get("region", "")  # even the empty scope lies in the region
-            windows += [(mute, needed) for needed in needs_under(mute, service, self.inventory, region)]
-        return windows
+        return self.needs.windows_of_needed(self.incident.service_of(alert), self.mutes, self.at)
 
     def _covering_windows_of_needed(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
         """Return the ids of the needed services' windows whose maintenance explains the failure, or may yet do so."""
@@ -214,4 +208,4 @@ class Review:
         is_taken = alert.is_acknowledged and knows_failure and reason != BROADER
         if is_taken:
             return alert
-        return alert.with_page(reason, self.at, failure)
+        return replace(alert.with_page(reason, self.at, failure), released_at=unmuted_at)

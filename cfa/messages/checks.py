@@ -22,6 +22,8 @@ from fivenines_core.model.requests import short_request
 from fivenines_core.wire.incident import AffectedService
 
 MAX_ROWS = 10
+APART_SECONDS = 10.0
+"""If services began to fail further apart than this, each row has its own time."""
 PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")
 """The reasons of alerts that fire because some probes fail. The service may be down all the same."""
 
@@ -39,7 +41,7 @@ def describe_checks(situation: Situation) -> Description:
     return Description(
         subject=situation.names([part.service for part in parts]),
         title=_title(situation, failing),
-        lead=_lead(situation, failing),
+        lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
         services=tuple(names),
         rows=tuple(rows) if len(parts) > 1 else (),
         facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
@@ -97,10 +99,14 @@ def _shared_address(parts: Sequence[AffectedService]) -> str | None:
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident = situation.incident
     origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
-    began = min(latest_start(part, incident) for part in failing)
     if all(part.recovered_at for part in failing):
+        began = min(latest_start(part, incident) for part in failing)
         ago = duration(situation.at - max(part.recovered_at or 0.0 for part in failing))
         return f"Recovered {ago} ago; watching. It began at {situation.time(began)}."
+
+    # A service that works again, and is only being watched, must not date the others' outage.
+    failing = [part for part in failing if not part.recovered_at]
+    began = min(latest_start(part, incident) for part in failing)
     since = situation.since_time(began)
     partial = [part for part in failing if _is_partial(incident, part)]
     if len(partial) == len(failing):
@@ -113,7 +119,34 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     if down_at and down_at >= began:
         first = situation.time(incident.first_failure_at)
         return f"{state} {situation.since_time(down_at)}{origin}. The first failure was at {first}."
+    if worsening := _worsening(situation, failing):
+        return f"{worsening}{origin}. The first failure was at {situation.time(began)}."
     return f"{state} {since}{origin}."
+
+
+def _worsening(situation: Situation, failing: Sequence[AffectedService]) -> str:
+    """Say what went down everywhere last, and when. Return nothing unless an outage began smaller than it is now."""
+    worsenings = [(part.worsening, part) for part in failing if part.worsening]
+    if not worsenings:
+        return ""
+    worsening, part = max(worsenings, key=lambda pair: pair[0].since)
+    since = situation.since_time(worsening.since)
+    name = situation.names([part.service])
+    has_one_check = len(part.checks) + len(part.healthy_checks) == 1
+    if has_one_check:
+        return f"{name} has been down everywhere {since}"
+    request = _request_of(situation.inventory, part, worsening.check)
+    return f"{request} of {name} has been down {since}"
+
+
+def _blip_remark(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
+    """Explain why a page comes before ``page_after`` is over, if it does so for every service that has called for it."""
+    due = [part for part in failing if part.was_due]
+    seconds = min((part.blip_seconds for part in due), default=0.0)
+    incident = situation.incident
+    is_first_page = incident.paged_at == incident.opened_at == situation.at
+    if is_first_page and seconds >= 1:
+        yield f"This pages early, because blips in the last ten minutes add {duration(seconds)}."
 
 
 def _share_locations(inventory: Inventory, failing: Sequence[AffectedService]) -> bool:
@@ -138,9 +171,20 @@ def _assigned_locations(inventory: Inventory, part: AffectedService) -> set[str]
 
 def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin: bool = False) -> Iterator[ServiceRow]:
     """Yield a row for each of the first services. The last row names all others, so that their owners find them."""
-    for part in parts[:MAX_ROWS]:
-        text = part.summary + (_origin(situation.inventory, part) if with_origin else "")
-        yield ServiceRow(situation.names([part.service]), text if _outcome(part) == "failing" else _outcome(part))
+    starts = [latest_start(part, situation.incident) for part in parts]
+    began_apart = max(starts) - min(starts) > APART_SECONDS
+    for part, began in zip(parts[:MAX_ROWS], starts, strict=False):
+        text = _outcome(part)
+        if text == "failing":
+            text = part.summary
+            if with_origin:
+                text += _origin(situation.inventory, part)
+            if began_apart:
+                text += f", since {situation.time(began)}"
+        elif part.has_recovered and part.until:
+            text += f" at {situation.time(part.until)}"
+        yield ServiceRow(situation.names([part.service]), text)
+
     for outcome in sorted(
         {_outcome(part) for part in parts[MAX_ROWS:]}, key=lambda outcome: (outcome != "failing", outcome)
     ):
@@ -160,10 +204,16 @@ def _outcome(part: AffectedService) -> str:
     )
 
 
+def _request_of(inventory: Inventory, part: AffectedService, check: str) -> str:
+    """Return what a check asks for, such as ``GET /cart``, or its name if it is not configured."""
+    service = inventory.services.get(part.service)
+    if service is None or check not in service.checks:
+        return check
+    return short_request(service.checks[check].request or check)
+
+
 def _healthy_facts(situation: Situation, part: AffectedService) -> Iterator[Fact]:
-    service = situation.inventory.services.get(part.service)
-    checks = service.checks if service else {}
-    requests = [short_request(checks[name].request or name) if name in checks else name for name in part.healthy_checks]
+    requests = [_request_of(situation.inventory, part, check) for check in part.healthy_checks]
     if healthy := [*part.healthy_addresses, *requests]:
         yield Fact("Still healthy", some_of(healthy))
 

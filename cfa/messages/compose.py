@@ -1,13 +1,13 @@
 """Compose the message of a notification: a page, an update, a reminder, a ticket or an all-clear (pure)."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from cfa.incidents.alert_status import OUTLASTED, RESTORED, WORSE
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
-from cfa.incidents.notification import FOLLOWS, JOINED, REMINDER, Notification
+from cfa.incidents.notification import REMINDER, Change, Notification
+from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.cost import cost_facts
-from cfa.messages.description import Description, Situation
+from cfa.messages.description import Description, Situation, latest_start
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
@@ -18,22 +18,6 @@ MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length."""
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
-_CHANGES = {
-    REMINDER: "Nobody has acknowledged this yet.",
-    JOINED: "More services are affected.",
-    FOLLOWS: "It fails with a service that it needs.",
-    OUTLASTED: "It still fails, although the outage of the service that it needs has ended.",
-    WORSE: "This has got worse since the last page.",
-    RESTORED: "fivenines was restored from a backup, and this still fails.",
-    "took_over": "This is wider than first reported.",
-    "scope_wider": "This is wider than first reported.",
-    "rescoped": "The affected area is now better known.",
-    "no_canary_data": "No probe results arrive any more, so the current state is unknown.",
-    "canary_data_again": "Probe results arrive again.",
-    "maintenance_ended": "Maintenance has ended.",
-    "silence_ended": "Its silence has ended.",
-}
-"""Why this message comes, by the notification's reason, unless title and facts show it."""
 
 
 def heading(notification: Notification) -> str:
@@ -47,7 +31,9 @@ def heading(notification: Notification) -> str:
 
 def compose(notification: Notification, context: MessageContext) -> Message:
     """Return the message of a notification."""
-    message = describe_incident(notification.incident, context, notification.at, notification.reason)
+    message = describe_incident(
+        notification.incident, context, notification.at, notification.reason, notification.changes
+    )
     message = replace(message, lead=f"{notification.remark} {message.lead}".lstrip())
     if notification.link and message.link.label == "Acknowledge":
         message = replace(
@@ -59,28 +45,33 @@ def compose(notification: Notification, context: MessageContext) -> Message:
     return message if notification.incident.state == "closed" else replace(message, heading=heading(notification))
 
 
-def describe_incident(incident: Incident, context: MessageContext, at: float, reason: str = "") -> Message:
-    """Return the message about an incident as it is at ``at``. ``reason`` is that of its latest change."""
+def describe_incident(
+    incident: Incident, context: MessageContext, at: float, reason: str = "", changes: Sequence[Change] = ()
+) -> Message:
+    """Return the message about an incident as it is at ``at``. ``reason`` and ``changes`` say what is new in it."""
     situation, is_closed = Situation(incident, context.inventory, at), incident.state == "closed"
     try:
         description = describe(situation)
         if is_closed:
             return _printable(_closing_message(situation, description, context))
-        return _printable(_open_message(situation, description, context, reason))
+        return _printable(_open_message(situation, description, context, what_changed(situation, reason, changes)))
     except Exception as error:  # noqa: BLE001 -- a plain message is better than none
         lead = f"fivenines cannot describe this incident in full: {error!r}"
         label, link = "RESOLVED" if is_closed else incident.severity.upper(), context.link("Details", incident.id)
         return _printable(Message(heading=label, title=incident.summary, lead=lead, link=link))
 
 
-def _open_message(situation: Situation, description: Description, context: MessageContext, reason: str) -> Message:
+def _open_message(
+    situation: Situation, description: Description, context: MessageContext, changed: WhatChanged
+) -> Message:
     incident = situation.incident
     services = [service for name in description.services if (service := context.inventory.services.get(name))]
     wants_acknowledgement = incident.severity == "page" and incident.acknowledged_at is None
     message = Message(
         heading=incident.severity.upper(),
         title=description.title,
-        lead=" ".join(filter(None, (_acknowledgements(situation), _CHANGES.get(reason), description.lead))),
+        change=changed.tag,
+        lead=" ".join(filter(None, (changed.text, _acknowledgements(situation), description.lead))),
         services=description.rows,
         link=context.link("Acknowledge" if wants_acknowledgement else "Details", incident.id),
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
@@ -144,10 +135,11 @@ def _remark_facts(situation: Situation) -> Iterator[Fact]:
 
 
 def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:
-    """Yield how long each of a few services was down."""
+    """Yield how long each of a few services was down in its latest outage."""
     incident = situation.incident
     for part in incident.affected if 1 < len(incident.affected) <= 10 else ():
         began, ended = incident.outages(part.service)[-1]
+        began = max(began, latest_start(part, incident))
         yield ServiceRow(situation.names([part.service]), f"{duration((ended or began) - began)}, {part.summary}")
 
 

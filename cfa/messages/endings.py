@@ -8,6 +8,9 @@ from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation, latest_start, went_down_at
 from fivenines_core.model.formatting import duration
 
+MIN_UNWATCHED_SECONDS = 5.0
+"""A shorter gap in the results is not worth mentioning."""
+
 _MEASURED = frozenset(
     {
         *("recovered", "quiet", "blip", "certificate_renewed", "replica_fresh_again"),
@@ -82,4 +85,11 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
         lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
     else:
         lead = f"It lasted from {began} to {ended}."
-    return Ending(f"{description.subject}: {description.recovery} after {duration(seconds)}", lead)
+
+    lasted = duration(seconds)
+    # The service may have recovered at any time while fivenines was stopped.
+    unwatched_seconds = max((part.unwatched_seconds for part in incident.affected), default=0.0)
+    if unwatched_seconds >= MIN_UNWATCHED_SECONDS:
+        lasted = f"at most {lasted}"
+        lead += f" fivenines has no results for {duration(unwatched_seconds)} of that time."
+    return Ending(f"{description.subject}: {description.recovery} after {lasted}", lead)

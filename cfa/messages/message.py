@@ -67,10 +67,12 @@ class Message:
 
     ``heading`` is its kind, such as ``PAGE``, and ``title`` says what happened. ``lead`` says since when and how bad it
     is. ``link`` leads to the incident in the console. ``is_all_clear`` is true only for an end that was measured.
+    ``change`` says in a word or two what is new since the last message.
     """
 
     heading: str
     title: str
+    change: str = ""
     lead: str
     services: tuple[ServiceRow, ...] = ()
     facts: tuple[Fact, ...] = ()
@@ -80,8 +82,9 @@ class Message:
 
     @property
     def first_line(self) -> str:
-        """The heading and the title, shortened to fit a lock screen."""
-        return shorten(f"{self.heading} {self.title}", MAX_FIRST_LINE_CHARS)
+        """The heading and the title, shortened to fit a lock screen. An update adds what has changed."""
+        change = f" ({self.change})" if self.change and self.heading == "UPDATE" else ""
+        return shorten(f"{self.heading} {self.title}", MAX_FIRST_LINE_CHARS - len(change)) + change
 
     @property
     def brief(self) -> str:

@@ -148,6 +148,14 @@ class TimelineEntry:
     services: tuple[ServiceName, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Worsening:
+    """A check that has been down at all of its addresses ``since`` a time well after its service began to fail."""
+
+    check: str
+    since: Timestamp
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AffectedService:
     """One service's part in an incident about checks. Silences and routes apply to each part separately.
@@ -166,6 +174,10 @@ class AffectedService:
     ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
     ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
     of the current episode, planned work included; it is None for a location's ticket, and in older records.
+
+    ``unwatched_seconds`` is the time in its latest outage for which there are no results, and which is no downtime.
+    ``blip_seconds`` is the downtime of earlier blips, if they made it page before its ``page_after`` was over.
+    ``worsening`` is the latest check to go down everywhere, if the outage began smaller.
     """
 
     service: ServiceName
@@ -193,6 +205,9 @@ class AffectedService:
     attempts: int = 0
     recovered_at: Timestamp | None = None
     downtime_seconds: float | None = None
+    unwatched_seconds: float = 0.0
+    blip_seconds: float = 0.0
+    worsening: Worsening | None = None
     acknowledged_by: str | None = None
 
     @property

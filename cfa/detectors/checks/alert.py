@@ -228,8 +228,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """A remark that the alert's rule adds to the incident's summary, such as that only one host of a location fails."""
     earlier: list[Span] = []
     """The start and end of each of the service's previous alerts in the same open incident."""
-    earlier_downtime: float = 0.0
-    """The seconds of downtime in the ``earlier`` alerts."""
+    blip_seconds: float = 0.0
+    """The downtime of earlier blips, if the alert would not yet have fired without them."""
 
     @property
     def key(self) -> str:
@@ -255,10 +255,6 @@ class Alert(msgspec.Struct, kw_only=True):
         """Return the alert's periods of downtime up to the service's recovery, or up to ``at`` if it still fails."""
         until = self.ended_at or self.recovered_at or at
         return self.downtime.stretches(whole_second(until))
-
-    def downtime_seconds(self, at: float) -> float:
-        """Return its downtime together with that of the service's ``earlier`` alerts."""
-        return self.earlier_downtime + sum(stretch.seconds for stretch in self.stretches(at))
 
     # --- Stretches of failures, and the flapping rule ---
 
@@ -296,9 +292,8 @@ class Alert(msgspec.Struct, kw_only=True):
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
 
     def continue_from(self, previous: "Alert") -> None:
-        """Add the downtime and failures of the service's previous alert in the same incident to this alert's totals."""
+        """Add the times and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
-        self.earlier_downtime = previous.downtime_seconds(self.started_at)
         self.counts.planned_failures += previous.counts.planned_failures
 
     # --- States ---

@@ -23,6 +23,11 @@ MISSING_FAILURES = 10
 """The failure is over once so many probes in a row have succeeded that this many would have failed at its rate."""
 
 
+WORSE_FACTOR = 5
+WORSE_SHARE = 0.5
+"""After a page, a share of failures is news once it is ``WORSE_FACTOR`` times as high, or reaches this."""
+
+
 class ChronicRule(msgspec.Struct, array_like=True):
     """One service's chronic alert, if it has one, and the test that collects the evidence for it.
 
@@ -33,6 +38,22 @@ class ChronicRule(msgspec.Struct, array_like=True):
     alert: Alert | None = None
     test: ChronicTest = msgspec.field(default_factory=ChronicTest)
     isolated: Failure | None = None
+    paged_share: float = 0.0
+    """The share of failed probes that the alert's page has reported. It is 0 before the page, and after a recovery."""
+
+    def known_share(self, key: TargetKey) -> float:
+        """Return the share of a target's probes that may fail without being news to whoever has the alert's page."""
+        if self.alert is None or key not in self.alert.targets:
+            return 0.0
+        return min(WORSE_FACTOR * self.paged_share, WORSE_SHARE)
+
+    def record_planned_successes(self, count: int) -> None:
+        """Count successes towards the number between one failure and the next."""
+        if self.isolated is None:
+            self.test.successes += count
+        else:
+            # The test would count these as having come before the failure that is being held.
+            self.test.successes_while_held += count
 
     def record_first_failure(self, votes: ServiceVotes, failure: Failure) -> None:
         """Keep a planned probe's failure that follows a success in ``isolated``, unless it is part of a past outage."""
@@ -53,6 +74,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
             self.reset()
         elif alert:
             _follow_recovery(alert)
+            if not alert.is_failing:
+                self.paged_share = 0.0
 
         failure = self.isolated
         if failure and now - failure.example.at > _seconds_to_confirm(votes, failure, now):
@@ -65,6 +88,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
         """Forget the alert, which has ended, and its evidence."""
         self.alert = None
         self.test = ChronicTest()
+        self.paged_share = 0.0
 
     def apply_burn_rates(self, votes: ServiceVotes, key: TargetKey) -> None:
         """Open the alert, or raise it to a page, if the service meets one of the optional burn-rate rules.
@@ -95,6 +119,10 @@ class ChronicRule(msgspec.Struct, array_like=True):
                 self.alert = votes.new_alert("chronic", first.at)
                 # The alert starts at the first failure, so the successes since then count among its attempts.
                 self.alert.counts.attempts += sum(each.successes_before for each in later)
+                self.alert.counts.attempts += sum(each.successes_while_held for each in self.test.failures)
+            is_first_page = deserves_page and self.alert.severity != "page"
+            if is_first_page:
+                self.paged_share = self.alert.counts.failures / max(1, self.alert.counts.attempts)
             self._report(votes, "page" if deserves_page else "ticket", "chronic_failures", failure.target)
         self.apply_burn_rates(votes, failure.target)
 

@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import Literal
 
 from cfa.detectors.checks.alert import BLIP, MAX_EXAMPLES, RECOVERED, Alert, AlertState
+from cfa.detectors.checks.alert_figures import AlertFigures
 from cfa.detectors.checks.record import RecordedOutage
-from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.summary import examples_of, headline, how_it_fails, summary, total_counts, typical_failure
 from cfa.detectors.servers.finding import FailureBreakdown, classify_failure
 from cfa.detectors.servers.server_view import side_of
@@ -124,8 +124,8 @@ def _down_since(alert: Alert) -> float:
 class IncidentWriter:
     """Describes alerts as the details of an incident.
 
-    The inventory says which services need which, and gives their error budgets. ``still_healthy`` returns the checks,
-    addresses and locations of an alert's service that still work.
+    The inventory says which services need which, and gives their error budgets. ``figures_of`` looks an alert up in its
+    service's results and in the uptime record.
     """
 
     def __init__(
@@ -133,14 +133,12 @@ class IncidentWriter:
         region: str,
         inventory: Inventory,
         objective: Objective,
-        still_healthy: Callable[[Alert], StillHealthy],
-        now: Callable[[], float],
+        figures_of: Callable[[Alert], AlertFigures],
     ) -> None:
         self._region = region
         self._inventory = inventory
         self._objective = objective
-        self._still_healthy = still_healthy
-        self._now = now
+        self._figures_of = figures_of
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
         """Return the details of an incident with these open and ``ended`` alerts."""
@@ -199,13 +197,17 @@ class IncidentWriter:
         """Return a service's part in an incident, with how it fails and what still works."""
         counts = alert.counts
         example = typical_failure([alert])
-        healthy = self._still_healthy(alert)
+        figures = self._figures_of(alert)
+        healthy = figures.healthy
         return replace(
             affected_service(alert),
             summary=how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
             # A service that only one location cannot reach is not down.
-            downtime_seconds=None if alert.location else alert.downtime_seconds(self._now()),
+            downtime_seconds=None if alert.location else figures.downtime_seconds,
+            unwatched_seconds=figures.unwatched_seconds,
+            blip_seconds=alert.blip_seconds,
+            worsening=figures.worsening,
             failures=counts.failures,
             attempts=counts.attempts,
             reason=example.reason if example else "",

@@ -16,6 +16,7 @@ import msgspec
 from cfa.config import CfaConfig
 from cfa.detectors.checks import extent
 from cfa.detectors.checks.alert import Alert
+from cfa.detectors.checks.alert_figures import AlertFigures, figures_of
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.describe import IncidentWriter, recorded_outage
 from cfa.detectors.checks.failures import failures_in
@@ -24,7 +25,6 @@ from cfa.detectors.checks.groups import IncidentGroups
 from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.monitor import MonitorState, ServiceMonitor
 from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedTime
-from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.checks.status import ServiceStatus
 from cfa.detectors.checks.votes import Environment
 from cfa.incidents.evidence import TotalFailure
@@ -81,7 +81,7 @@ class CheckDetector:
             owners=service_by_check,
             locations=frozenset(inventory.locations),
         )
-        writer = IncidentWriter(config.region, inventory, self._objective, self._still_healthy, self._now)
+        writer = IncidentWriter(config.region, inventory, self._objective, self._figures_of)
         self.groups = IncidentGroups(inventory, triage, writer, self._healthy_at)
         self.faults = triage.faults
         self.recorder = UptimeRecorder(inventory)
@@ -221,11 +221,8 @@ class CheckDetector:
             if not monitor.results.checks and name not in self._active:
                 del self._monitors[name]
 
-    def _still_healthy(self, alert: Alert) -> StillHealthy:
-        monitor = self._monitors.get(alert.service)
-        if monitor is None:
-            return StillHealthy()
-        return monitor.results.still_healthy(alert.targets, alert.started_at, self._now())
+    def _figures_of(self, alert: Alert) -> AlertFigures:
+        return figures_of(alert, self._monitors.get(alert.service), self.recorder, self._now())
 
     def _healthy_at(self, alert: Alert) -> float:
         """Return the time of the last success at an alert's failing targets, or the alert's start if that is earlier.
@@ -291,12 +288,8 @@ class CheckDetector:
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
-        if service not in self._active:
-            return False
-        return any(
-            alert.incident_id == incident.id and alert.is_failing and alert.counts.last_failure_at >= since
-            for alert in self._active[service].alerts
-        )
+        alert = self._alert_in(incident, service)
+        return alert is not None and alert.is_failing and alert.counts.last_failure_at >= since
 
     def is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether recent probes still show a service's outage.

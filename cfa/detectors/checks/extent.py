@@ -7,6 +7,8 @@ from cfa.detectors.checks.alert import NO_ADDRESS, Alert, TargetKey
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
 from cfa.incidents.evidence import TotalFailure
+from cfa.incidents.worsening import CATCHING_UP_SECONDS
+from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 
 WIDE_SHARE = 0.5
@@ -29,6 +31,19 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
         has_lasted = until - since >= monitor.votes.page_after(now)
         failures.append(TotalFailure(check, since, worked_at, has_lasted))
     return failures
+
+
+def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:
+    """Return the check that went down everywhere last, unless it may have been so from the start of the outage."""
+    if alert.ended_at is not None:
+        return None
+    lasting = [failure for failure in total_failures(monitor, alert, now) if failure.has_lasted]
+    began_at = alert.unbroken_since or alert.started_at
+    later = [each for each in lasting if each.worked_at > began_at or each.since > began_at + CATCHING_UP_SECONDS]
+    if not later:
+        return None
+    latest = max(later, key=lambda failure: failure.since)
+    return Worsening(latest.check, latest.since)
 
 
 def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> float | None:

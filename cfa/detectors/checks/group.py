@@ -42,7 +42,7 @@ class Group(msgspec.Struct):
         for alert in alerts:
             alert.incident_id = self.incident.id
             if previous := ended.pop(alert.service, None):
-                alert.continue_from(previous)  # carries over the earlier outages and their downtime
+                alert.continue_from(previous)  # carries over the earlier outages
         self.ended = list(ended.values())
         open_alerts = members.setdefault(self.incident.id, [])
         open_alerts.extend(alerts)

@@ -4,7 +4,8 @@ Sharing an incident lets several services share a page, but does not settle it. 
 each destination whether an alert needs a page of its own.
 
 An alert joins an open incident only if that incident's page can stand for the alert's own page
-(:mod:`cfa.detectors.checks.common_cause`). Otherwise the alert gets a new incident, which a pager shows separately. If
+(:mod:`cfa.detectors.checks.common_cause`), or if both pages wait for the end of one mute
+(:mod:`cfa.detectors.checks.held_back`). Otherwise the alert gets a new incident, which a pager shows separately. If
 grouping or describing an alert raises an exception, the alert still gets an incident, with fewer details if need be.
 
 An alert is of one of three kinds: an *outage*, a *chronic* low rate of failures, or a *location* that alone cannot
@@ -15,6 +16,7 @@ service's previous page was resolved; it pages only if it lasts (:mod:`fivenines
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.detectors.checks.alert import BLIP, RECOVERED, RECOVERY_REASONS, Alert, AlertState
@@ -22,6 +24,7 @@ from cfa.detectors.checks.common_cause import CommonCause
 from cfa.detectors.checks.describe import IncidentWriter, affected_service, plain_details
 from cfa.detectors.checks.false_alarm import earlier_outage, without_false_parts
 from cfa.detectors.checks.group import Group, GroupsState, Members, Resolution, by_incident
+from cfa.detectors.checks.held_back import HeldBack
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
@@ -58,6 +61,7 @@ class IncidentGroups:
         self._triage = triage
         self._writer = writer
         self._healthy_at = healthy_at
+        self._held_back = HeldBack(inventory, triage)
         self.state = GroupsState()
 
     def incidents(self, alerts: Iterable[Alert]) -> list[Incident]:
@@ -120,18 +124,15 @@ class IncidentGroups:
         The others include pending alerts, which have not yet failed for their ``page_after``, so that the page names
         every service that is failing.
         """
-        is_muted = self._is_muted(alert, at)
-        # A muted alert neither joins other alerts nor takes them along. Their page would otherwise have to wait until
-        # the mute ends.
-        others = [] if is_muted else self._companions(alert, unassigned, at)
+        others = self._companions(alert, unassigned, at)
 
         if earlier_id := self._returns_to(alert, at):
             own_cause = CommonCause([alert], self._inventory)
             related = [other for other in others if own_cause.is_related(other)]
             returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
-        # A muted or a chronic alert gets an incident to itself.
-        if is_muted or alert.kind == "chronic":
+        # A chronic alert gets an incident to itself.
+        if alert.kind == "chronic":
             return self._open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.
         if alert.kind == "location":
@@ -142,9 +143,11 @@ class IncidentGroups:
         return self._join_or_open(alert, first_failures, members, at)
 
     def _companions(self, alert: Alert, unassigned: Sequence[Alert], at: float) -> list[Alert]:
-        """Return the other unmuted alerts of the same kind and location that have no incident yet."""
+        """Return the other alerts that have no incident yet, and the same kind, location and mutes."""
+        mutes_of = partial(self._held_back.own_mutes, at=at)
+        mutes = mutes_of(alert)
         waiting = (other for other in unassigned if other is not alert and other.incident_id is None)
-        return [other for other in waiting if other.key == alert.key and not self._is_muted(other, at)]
+        return [other for other in waiting if other.key == alert.key and mutes_of(other) == mutes]
 
     def _join_or_open(self, alert: Alert, others: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
         """Add an outage to the first incident whose page can stand for it, or else open one.
@@ -152,23 +155,34 @@ class IncidentGroups:
         Those of the ``others`` that belong in the same incident go with it. A new incident lists, as ``related``, the
         services of open incidents that may have the same cause but that the outage could not join.
         """
+        is_muted = bool(self._held_back.own_mutes(alert, at))
         related_services: list[str] = []
         for name, triaged in self._triage.incidents.items():
             failing = self._paged_and_failing(triaged, members.get(name, []), at)
-            if not failing:
+            # A muted outage is named in no page, so no page can stand for it.
+            if not failing or is_muted:
                 continue
             cause = CommonCause(failing, self._inventory)
             if self._may_join(alert, cause, triaged):
                 joining = [other for other in others if self._may_join(other, cause, triaged)]
-                group = self.state.open[name]
-                open_alerts = group.add([alert, *joining], members)
-                return [self._update(group, open_alerts, "joined", at)]
+                return self._join(self.state.open[name], [alert, *joining], members, at)
             if cause.is_related(alert):
                 related_services += [each.service for each in failing]
+
+        for name, group in self.state.open.items():
+            # An incident with only short returns asks for no page, but a first failure needs one.
+            asks_for_page = group.incident.paged_at is not None
+            if asks_for_page and self._waits_with(alert, name, members, at):
+                joining = [other for other in others if self._waits_with(other, name, members, at)]
+                return self._join(group, [alert, *joining], members, at)
 
         own_cause = CommonCause([alert], self._inventory)
         together = [other for other in others if own_cause.is_related(other)]
         return self._open([alert, *together], members, at, tuple(related_services))
+
+    def _join(self, group: Group, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
+        open_alerts = group.add(alerts, members)
+        return [self._update(group, open_alerts, "joined", at)]
 
     def _may_join(self, alert: Alert, cause: CommonCause, triaged: TriagedIncident) -> bool:
         return cause.may_join(alert, triaged, self._healthy_at(alert), self._triage.needs)
@@ -184,10 +198,10 @@ class IncidentGroups:
         services = {status.service for status in triaged.alerts if needs.is_explaining(triaged.incident, status, at)}
         return [alert for alert in alerts if alert.kind == "outage" and alert.service in services]
 
-    def _is_muted(self, alert: Alert, at: float) -> bool:
-        if not self._triage.mutes:
-            return False
-        return bool(self._triage.mutes_covering(affected_service(alert), alert.severity, at))
+    def _waits_with(self, alert: Alert, open_id: str, members: Members, at: float) -> bool:
+        """Return whether an outage belongs in an incident whose page waits for the end of the same mute."""
+        triaged = self._triage.incidents.get(open_id)
+        return triaged is not None and self._held_back.may_join(alert, triaged, members.get(open_id, []), at)
 
     def _open(
         self, alerts: list[Alert], members: Members, at: float, related: tuple[str, ...] = ()
@@ -253,9 +267,11 @@ class IncidentGroups:
 
         That two services once failed together says nothing about why they fail now.
         """
+        if self._waits_with(alert, open_id, members, at):
+            return True
         failing = [member for member in members.get(open_id, []) if member.is_failing]
         triaged = self._triage.incidents.get(open_id)
-        if not failing or triaged is None or self._is_muted(alert, at):
+        if not failing or triaged is None or self._held_back.own_mutes(alert, at):
             return False
         return self._may_join(alert, CommonCause(failing, self._inventory), triaged)
 

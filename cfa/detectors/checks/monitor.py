@@ -99,10 +99,8 @@ class ServiceMonitor:
     ) -> None:
         """Apply successes whose probes started in this whole second, and that arrived at ``now``."""
         self.results.record_successes(subject, host, second, count)
-        # The chronic rule looks at the number of successes between failures. While it holds a failure, later successes
-        # are left out, because they would be counted as having come before that failure.
-        if is_planned and self._chronic.isolated is None:
-            self._chronic.test.successes += count
+        if is_planned:
+            self._chronic.record_planned_successes(count)
         if self.is_quiet:
             return
 
@@ -167,7 +165,7 @@ class ServiceMonitor:
             self._chronic.record_first_failure(votes, failure)
         target = self._count_votes(failure.target, now)
         if is_live:
-            outage.check_partial_failure(votes, failure, target, now)
+            outage.check_partial_failure(votes, failure, target, now, self._chronic.known_share(failure.target))
 
         if outage.alert:
             # The failure that the chronic rule holds has been followed by an outage, so it was not isolated.

@@ -96,6 +96,9 @@ class OutageRule(msgspec.Struct, array_like=True):
 
         has_lasted = votes.history.downtime(now) >= votes.page_after(now)
         if not alert.has_fired and has_lasted and votes.is_down_now(key.check, target, now):
+            own_seconds = end - alert.started_at
+            if own_seconds < votes.page_after(now):
+                alert.blip_seconds = votes.history.downtime(now) - own_seconds
             self._page(votes, alert, "down")
 
     def _page(self, votes: ServiceVotes, alert: Alert, reason: str) -> None:
@@ -104,8 +107,13 @@ class OutageRule(msgspec.Struct, array_like=True):
 
     # --- A service that fails a part of its probes ---
 
-    def check_partial_failure(self, votes: ServiceVotes, failure: Failure, target: Target, now: float) -> None:
-        """Page if enough locations see a part of the probes fail. If it has paged already, add the target."""
+    def check_partial_failure(
+        self, votes: ServiceVotes, failure: Failure, target: Target, now: float, known_share: float
+    ) -> None:
+        """Page if enough locations see a part of the probes fail. If it has paged already, add the target.
+
+        A share of failures below ``known_share`` has paged as a chronic failure, and needs no second page.
+        """
         alert = self.alert
         at = failure.example.at
         if alert and alert.was_partial:
@@ -125,8 +133,17 @@ class OutageRule(msgspec.Struct, array_like=True):
             if not is_stray:
                 alert.down_span = None
 
-        if failing_since is not None:
+        if failing_since is None:
+            return
+        has_fired = alert is not None and alert.has_fired
+        if has_fired or self._share_since(failing_since) >= known_share:
             self._add_partial_failure(votes, failure, failing_since, now)
+
+    def _share_since(self, since: float) -> float:
+        """Return the share of the probes since a time that have failed, at the locations that see failures."""
+        failures = sum(results.failures_since(since) for results in self.recent_results.values())
+        attempts = sum(results.attempts_since(since) for results in self.recent_results.values())
+        return failures / max(1, attempts)
 
     def _partial_failure_since(self, votes: ServiceVotes, target: Target, at: float, now: float) -> float | None:
         """Return when a partial failure began, if a quorum of the locations see one at ``at``."""

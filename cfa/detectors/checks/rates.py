@@ -77,6 +77,10 @@ class RecentResults(msgspec.Struct):
         """Return the number of probes that started in the second of ``at`` or later."""
         return sum(counts.successes + counts.failures for counts in self.seconds if counts.second >= floor(at))
 
+    def failures_since(self, at: float) -> int:
+        """Return the number of failed probes that started in the second of ``at`` or later."""
+        return sum(counts.failures for counts in self.seconds if counts.second >= floor(at))
+
     def partial_failure_since(self, at: float, span_seconds: float) -> float | None:
         """Return the second in which a partial failure began, or None if there is none at ``at``.
 
@@ -102,6 +106,8 @@ class IsolatedFailure(NamedTuple):
     at: Timestamp
     location: str
     successes_before: int
+    successes_while_held: int = 0
+    """The successes in the wait for an outage to follow. The test leaves out all results of that time."""
 
 
 class ChronicTest(msgspec.Struct, array_like=True):
@@ -121,6 +127,8 @@ class ChronicTest(msgspec.Struct, array_like=True):
     """One score for each suspected failure ratio. The list is empty until the first failure."""
     failures: list[IsolatedFailure] = []
     """The latest ``KEPT_FAILURES``."""
+    successes_while_held: int = 0
+    """The successes since the latest counted failure that the test leaves out (see ``IsolatedFailure``)."""
 
     def add_failure(self, at: float, location: str, allowed: float) -> float:
         """Count a failure and return the evidence against the failure ratio ``allowed``."""
@@ -131,7 +139,9 @@ class ChronicTest(msgspec.Struct, array_like=True):
             _score_after_failure(score, self.successes, suspected, allowed)
             for suspected, score in zip(suspected_ratios, old_scores, strict=True)
         ]
-        self.failures = [*self.failures, IsolatedFailure(at, location, self.successes)][-KEPT_FAILURES:]
+        failure = IsolatedFailure(at, location, self.successes, self.successes_while_held)
+        self.failures = [*self.failures, failure][-KEPT_FAILURES:]
+        self.successes_while_held = 0
         self.successes = 0
         return sum(self.scores) / len(self.scores)
 

@@ -13,7 +13,7 @@ from cfa.config.policy import BLIND_SECONDS
 from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.results import UNLISTED_CHECK
 from cfa.detectors.checks.vote import GRACE_SECONDS
-from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union
+from cfa.statistics.spans import Span, Stretch, clip, insert, intersect, length, subtract, union
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
@@ -66,6 +66,17 @@ class WatchedTime(msgspec.Struct):
 
     :mod:`cfa.services.book` estimates the uptime before then from the collector's counts of probes.
     """
+
+    def of_service(self, service: str, since: float) -> list[Span]:
+        """Return the times from ``since`` on in which a service was watched.
+
+        Before its first span, a service may have had another name, so it counts as watched while any canary ran. All
+        time before this record began counts too.
+        """
+        own = self.services.get(service, [])
+        first_result_at = own[0][0] if own else inf
+        with_results = clip([(NEVER, first_result_at), *own], since, inf)
+        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running)])
 
     def keep(self, start: float, end: float) -> None:
         """Forget all times before ``start`` and after ``end``."""
@@ -161,6 +172,11 @@ class UptimeRecorder:
             if missing:
                 part_id = f"{late.id} {missing[0].start}"
                 self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
+
+    def stretches_of(self, service: str, started_at: float) -> list[Stretch]:
+        """Return the recorded downtime of a service's alert that began at this time."""
+        outages = self.outages.get(service, {}).values()
+        return [stretch for outage in outages if outage.started_at == started_at for stretch in outage.stretches]
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

@@ -70,3 +70,63 @@ def test_everybody_who_was_told_of_the_database_learns_who_has_it():
     for destination in ("log", "pay-webhook"):
         _page, update = story.to(destination)
         assert "db: acknowledged by ada." in story.text(update)
+
+
+def test_the_cost_leaves_out_the_time_in_which_fivenines_was_stopped():
+    story = Story({"shop": {}})
+    story.run(60, down("shop"))
+    story.second += 420
+    story.restart()
+    story.run(30, down("shop"))
+    story.run(30)
+    text = story.text(story.to()[-1])
+    assert text.startswith("RESOLVED shop: back after at most 8 min 30 s")
+    assert "fivenines has no results for 7 min of that time." in text
+    assert "Cost: down 1 min 30 s" in text
+    assert rows(story.evaluator)["shop"]["downtime_seconds"] == 90
+
+
+def test_a_page_says_that_earlier_blips_made_it_early():
+    story = Story({"shop": {"page_after": "20s"}})
+    story.run(15, down("shop"))
+    story.run(120)
+    story.run(30, down("shop"))
+    story.act("acknowledge", story.sent[0].incident.id)
+    page, update = map(story.text, story.to())
+    assert "(6 s). This pages early, because blips in the last ten minutes add 14 s." in page
+    assert "early" not in update
+
+
+def test_a_page_for_a_worse_outage_says_what_got_worse_and_when():
+    story = Story(
+        {"shop": {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("map", "pay")]}}
+    )
+    story.run(300, lambda probe: probe.check == "map")
+    story.act("acknowledge", story.sent[0].incident.id)
+    story.run(10, down("shop"))
+    expected = "GET /pay of shop has been down since 16:05:00 UTC (3 s). The first failure was at 16:00:00 UTC."
+    assert expected in story.text(story.to()[-1])
+
+
+def test_each_update_says_first_what_has_changed():
+    story = Story({"db": {}, "shop": {"needs": "db"}})
+    story.run(60, down("db"))
+    story.run(60, down("db", "shop"))
+    story.act("acknowledge", story.sent[0].incident.id)
+    story.run(60, down("db"))
+    follows, acknowledged, recovered = map(story.text, story.to()[1:])
+    assert "(more services fail)\nshop is failing too, with a needed service." in follows
+    assert "shop  HTTP 500 on GET /, since 16:01:00 UTC" in follows
+    assert "(acknowledged)\nAcknowledged by ada." in acknowledged
+    assert "(partly over)\nshop is back." in recovered
+    assert "shop  recovered at 16:02:00 UTC" in recovered
+
+
+def test_a_chronic_page_gives_the_true_share_and_covers_it_until_it_grows():
+    story = Story({"shop": {"page_after": "120s"}})
+    story.run(900, lambda probe: probe.second % 10 == 0)
+    (page,) = story.to()
+    assert page.reason == "chronic_failures"
+    assert (page.incident.evidence.failures, page.incident.evidence.attempts) == (8, 71)  # seconds 0 to 70
+    story.run(400, lambda probe: probe.second % 2 == 0)
+    assert story.news()[-1][:2] == ("trigger", "partial_failure")

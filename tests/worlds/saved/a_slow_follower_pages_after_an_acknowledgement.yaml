@@ -1,5 +1,4 @@
-about: A follower began to hang before the page of its cause, but is seen only after the acknowledgement. It pages.
-breaks: [needless_repeated]
+about: A follower began to hang before the page of its cause, but is seen only after the acknowledgement.
 world:
   services:
   - {name: alder, every: 30, within: 10, remind: 120}

@@ -1,5 +1,4 @@
-about: A tenth of the probes fail. That pages as a chronic failure, and ten seconds later as a partial one.
-breaks: [one_share_of_failures_pages_twice]
+about: A tenth of the probes fail. That pages as a chronic failure, and must not page again as a partial one.
 world:
   services:
   - {name: alder, every: 2, page_after: 60}

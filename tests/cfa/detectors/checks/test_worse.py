@@ -169,7 +169,9 @@ def test_the_end_of_an_overrun_window_is_one_page_for_the_database():
     story = Story({"db": {"every": "10s"}, **apps}, notify=[PAGER])
     story.maintain("db", 42)
     story.run(90, lambda _: True)
-    assert [(sent.incident.services, sent.events) for sent in story.to("pagerduty")] == [(("db",), (("trigger", ""),))]
+    (page,) = story.to("pagerduty")
+    assert page.events == (("trigger", ""),)
+    assert story.text(page).startswith("PAGE db: HTTP 500; 5 services fail with it")
 
 
 def test_a_return_does_not_join_an_incident_only_because_they_once_failed_together():

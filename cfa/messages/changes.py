@@ -1,0 +1,97 @@
+"""Say what has changed since a destination's last message, and so why it gets this one (pure)."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from cfa.incidents.alert_status import OUTLASTED, RESTORED, WORSE
+from cfa.incidents.notification import ACKNOWLEDGED, CAUSE_ACKNOWLEDGED, CHANGED, FOLLOWS, JOINED, REMINDER, Change
+from cfa.messages.description import Situation
+from fivenines_core.wire.flapping import RETURNED
+from fivenines_core.wire.incident import AffectedService
+
+
+class _Wording(NamedTuple):
+    """A few words for the first line of an update, and the sentence that starts its text."""
+
+    tag: str = ""
+    sentence: str = ""
+
+
+_RECOVERED = "recovered"
+_CLOSED = "closed"
+
+_OF_INCIDENT = {
+    REMINDER: _Wording(sentence="Nobody has acknowledged this yet."),
+    ACKNOWLEDGED: _Wording("acknowledged"),
+    CAUSE_ACKNOWLEDGED: _Wording("cause acknowledged"),
+    RETURNED: _Wording("failing again"),
+    JOINED: _Wording("more services fail", "More services are affected."),
+    FOLLOWS: _Wording("needs a failing service", "It fails with a service that it needs."),
+    OUTLASTED: _Wording("still failing", "It still fails, and the service that it needs no longer explains that."),
+    WORSE: _Wording("worse", "This has got worse since the last page."),
+    RESTORED: _Wording("still failing", "fivenines was restored from a backup, and this still fails."),
+    "took_over": _Wording("wider", "This is wider than first reported."),
+    "scope_wider": _Wording("wider", "This is wider than first reported."),
+    "rescoped": _Wording("better located", "The affected area is now better known."),
+    "no_canary_data": _Wording("state unknown", "No probe results arrive any more, so the current state is unknown."),
+    "canary_data_again": _Wording("results again", "Probe results arrive again."),
+    "maintenance_ended": _Wording(sentence="Maintenance has ended."),
+    "silence_ended": _Wording(sentence="Its silence has ended."),
+}
+"""The wording by a notification's reason. There is no sentence where the rest of the message says it."""
+
+_OF_SERVICES = {
+    WORSE: _Wording("worse", "{names} {has} got worse since the last page."),
+    OUTLASTED: _Wording("still failing", "{names} {is} still failing, which the needed service no longer explains."),
+    RETURNED: _Wording("failing again", "{names} {is} failing again."),
+    JOINED: _Wording("more services fail", "{names} {is} failing too."),
+    FOLLOWS: _Wording("more services fail", "{names} {is} failing too, with a needed service."),
+    _RECOVERED: _Wording("partly over", "{names} {is} back."),
+    _CLOSED: _Wording("partly closed", "{names} {has} been closed without a confirmed recovery."),
+    CHANGED: _Wording("failures changed", "The failing checks or addresses of {names} have changed."),
+}
+"""The wording of the changes of single services, the most important first."""
+
+
+class WhatChanged(NamedTuple):
+    """The ``tag`` of the most important change, and a ``text`` about all of them. Both may be empty."""
+
+    tag: str
+    text: str
+
+
+def what_changed(situation: Situation, reason: str, changes: Sequence[Change]) -> WhatChanged:
+    """Describe the ``reason`` of a message, and the ``changes`` of the services that it shows."""
+    services_by_kind = _services_by_kind(situation, changes)
+    wordings = [_naming(situation, kind, services_by_kind[kind]) for kind in _OF_SERVICES if kind in services_by_kind]
+    if reason in _OF_INCIDENT and reason not in services_by_kind:
+        wordings.insert(0, _OF_INCIDENT[reason])
+
+    tag = next((wording.tag for wording in wordings if wording.tag), "")
+    return WhatChanged(tag, " ".join(wording.sentence for wording in wordings if wording.sentence))
+
+
+def _services_by_kind(situation: Situation, changes: Sequence[Change]) -> dict[str, list[str]]:
+    parts = {part.service: part for part in situation.incident.affected}
+    services_by_kind: dict[str, list[str]] = {}
+    for change in changes:
+        if change.service not in parts:
+            continue
+        kind = _kind_of(change, parts[change.service])
+        # A message about a single service need not say which one has changed.
+        is_obvious = len(parts) == 1 and kind in (WORSE, OUTLASTED, RETURNED, FOLLOWS)
+        if kind in _OF_SERVICES and not is_obvious:
+            services_by_kind.setdefault(kind, []).append(change.service)
+    return services_by_kind
+
+
+def _kind_of(change: Change, part: AffectedService) -> str:
+    if part.state != "recovered":
+        return change.reason
+    return _RECOVERED if part.has_recovered else _CLOSED
+
+
+def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
+    verbs = {"is": "is", "has": "has"} if len(services) == 1 else {"is": "are", "has": "have"}
+    tag, template = _OF_SERVICES[kind]
+    return _Wording(tag, template.format(names=situation.names(services), **verbs))
