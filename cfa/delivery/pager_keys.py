@@ -18,7 +18,7 @@ from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import TICKET_SUFFIX, PagerEntry, PagerEvent, Reported, page_number, page_suffix
-from cfa.messages.labels import page_labels
+from cfa.messages.labels import CAUSE_LABEL, page_labels
 from cfa.messages.narrowing import narrowed
 
 Keys = dict[str, list[str]]
@@ -173,7 +173,11 @@ def _entry(
     before = context.record.open_alert(service)
     known = {entry.suffix: entry for entry in before.entries} if before else {}
     if entry := known.get(suffix):
-        return PagerEntry(service, suffix, entry.labels, is_borrowed=entry.is_borrowed and is_follower)
+        labels = dict(entry.labels)
+        # Alertmanager takes the labels without the cause for a new alert, which it no longer inhibits.
+        if context.tracked.alerts[service].has_outlasted_causes:
+            labels.pop(CAUSE_LABEL, None)
+        return PagerEntry(service, suffix, labels, is_borrowed=entry.is_borrowed and is_follower)
 
     if not context.is_for_alertmanager:
         labels = {}
@@ -187,6 +191,8 @@ def _entry(
 
 def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Keys) -> str | None:
     """Return the service in the same page that this one needs. Of several, it is the one that needs the fewest."""
+    if context.tracked.alerts[service].has_outlasted_causes:
+        return None
     needs_of = context.inventory.dependencies_of
     causes = []
     for needed in sorted(needs_of(service) & context.tracked.alerts.keys()):

@@ -178,7 +178,25 @@ class Needs:
                 causes.append(Cause(cause.service, recovered_at=cause.recovered_at or at))
         has_outlasted_one = len(causes) < len(alert.causes)
         alert = replace(alert, causes=tuple(causes))
-        return alert.with_page(OUTLASTED, at) if has_outlasted_one else alert
+        if not has_outlasted_one:
+            return alert
+        return replace(alert.with_page(OUTLASTED, at), has_outlasted_causes=not causes)
+
+    def follow_shared_page(self, incident: Incident, alert: AlertStatus, at: float) -> AlertStatus:
+        """Return an alert with an update once it has outlasted the needed services that share its page.
+
+        The page said to start with the database. If that is down in only one zone by now, its alert stays open, and
+        nothing else would turn anybody's attention to the shop. Alertmanager would even go on inhibiting it.
+        """
+        needed = self._alerts_of(self._inventory.dependencies_of(alert.service))
+        sharing = [other for other in needed if other.incident.id == incident.id and other.alert.phase == "firing"]
+        have_narrowed = bool(sharing) and all(self._has_narrowed(other) for other in sharing)
+        narrowed_at = (alert.causes_narrowed_at or at) if have_narrowed else None
+        if narrowed_at != alert.causes_narrowed_at:
+            return replace(alert, causes_narrowed_at=narrowed_at)
+        if narrowed_at is not None and self._has_outlasted(incident, alert, narrowed_at, at):
+            return replace(alert.with_change(OUTLASTED), has_outlasted_causes=True)
+        return alert
 
     def _failing_causes(self, incident: Incident, alert: AlertStatus, part: AffectedService | None) -> set[str]:
         failing = set()

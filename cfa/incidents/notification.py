@@ -80,7 +80,7 @@ class PagerEntry(msgspec.Struct, frozen=True):
     service: str
     suffix: str
     labels: dict[str, str] = {}
-    """The labels by which Alertmanager knows the entry, which never change. Other destinations need none."""
+    """The labels by which Alertmanager knows the entry. Other destinations need none."""
     is_borrowed: bool = False
     """True if the page is that of a service that this one needs. The entry ends once the service has its own page."""
 

@@ -80,6 +80,8 @@ class Review:
         # recovered, ``follow_causes`` drops that cause and counts a new page.
         if alert.causes:
             alert = self.needs.follow_causes(self.incident, alert, part, self.at)
+        elif part and alert.has_paged and not alert.has_outlasted_causes:
+            alert = self.needs.follow_shared_page(self.incident, alert, self.at)
         alert = self._confirm_restore(alert)
 
         failure = self._failure_to_page_for(part)

@@ -14,6 +14,7 @@ from cfa.incidents.silence import Mute
 from cfa.messages.message import MessageContext
 from tests.cfa.delivery.destinations.real_alertmanager import alertmanager
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.checks.test_worse import AddressStory
 from tests.cfa.shell_world import Receiver, eventually, serving
 from tests.cfa.world import START
 
@@ -127,3 +128,42 @@ async def test_the_end_of_a_silence_is_a_second_page_for_its_service_only(tmp_pa
         story.act("mute", silence.id, silence)
         story.run(30, down("blog", "shop"))
         await through.expect(("blog", "1"), ("shop", "1"), ("shop", "2"))
+
+
+async def test_a_service_is_no_longer_inhibited_once_its_cause_fails_at_only_one_address(tmp_path):
+    story = AddressStory(3, notify=NOTIFY, shop={"needs": "db"})
+    async with pipeline(story, tmp_path) as through:
+        story.fail(30, [0, 1, 2], down("shop"))
+        await through.expect(("db", "1"))
+        story.fail(30, [0], down("shop"))
+        await through.expect(("db", "1"), ("shop", "1"))
+
+
+async def test_dependants_with_three_slow_checks_each_are_one_page(tmp_path):
+    def dependant(name):
+        checks = [{"url": f"http://{name}.example/{every}", "every": f"{every}s"} for every in (5, 30, 60)]
+        return {"checks": checks, "needs": "db"}
+
+    apps = {f"app-{number}": dependant(f"app-{number}") for number in range(5)}
+    story = Story({"db": {}, "wiki": {}, **apps}, notify=NOTIFY)
+    async with pipeline(story, tmp_path) as through:
+        story.run(61)
+        story.run(400, down("db", *apps))
+        await through.expect(("db", "1"))
+        # By the time that a later page has come through, any page of a dependant would have too.
+        story.run(10, down("db", "wiki", *apps))
+        await through.expect(("db", "1"), ("wiki", "1"))
+
+
+async def test_a_rolling_restart_after_an_acknowledgement_stays_one_alert(tmp_path):
+    story = AddressStory(10, notify=NOTIFY)
+    async with pipeline(story, tmp_path) as through:
+        story.fail(20, [0])
+        await through.expect(("db", "1"))
+        story.act("acknowledge", story.sent[0].incident.id)
+        for number in range(1, 10):
+            story.fail(20, [number])
+        await through.expect(("db", "1"))
+    first, *later = [message.told[0].entries for message in story.to("alertmanager")]
+    assert later
+    assert all(entries == first for entries in later)

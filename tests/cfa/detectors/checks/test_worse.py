@@ -99,10 +99,12 @@ def test_a_database_and_five_dependants_with_slow_checks_are_one_page():
 class AddressStory(Story):
     """Each address of a service is probed every second. ``failing`` has the numbers of those that fail."""
 
-    def __init__(self, count, **others):
+    def __init__(self, count, notify=(), **others):
         self.addresses = [f"10.0.0.{number + 1}:80" for number in range(count)]
         self.failing = set()
-        super().__init__({"db": {"checks": [{"url": "http://db.example/", "addresses": self.addresses}]}, **others})
+        super().__init__(
+            {"db": {"checks": [{"url": "http://db.example/", "addresses": self.addresses}]}, **others}, notify=notify
+        )
 
     def readings(self, second, location, rule, phase=0):
         """Return the results of the other services, and one for each address of db."""
@@ -220,3 +222,11 @@ def test_a_cause_that_is_only_being_watched_neither_inhibits_nor_heads_a_page():
     story.run(130, down("shop"))
     assert set(causes_in_alertmanager(story).values()) == {None}
     assert story.text(story.to()[-1]).startswith("PAGE shop: HTTP 500")
+
+
+def test_a_pending_follower_pages_if_its_cause_narrows_before_it_fires():
+    story = AddressStory(3, blog={"needs": "db"}, shop={"needs": "db", "page_after": "30s"})
+    story.fail(60, [0, 1, 2])
+    story.fail(10, [0, 1, 2], down("blog", "shop"))
+    story.fail(60, [0], down("shop"))
+    assert pages(story) == [("down", 3), ("down", 90)]
