@@ -8,6 +8,7 @@ Its routes and the name of its task exist either way.
 
 import asyncio
 from collections.abc import Callable
+from contextlib import AsyncExitStack
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
@@ -79,6 +80,21 @@ class Features:
         }
         if config.counters_feed is not None:
             tasks["tables"] = await self._open_counter_pipeline(connect(config.counters_feed))
+        return tasks
+
+    # --- acknowledgements in PagerDuty ---
+
+    def pagerduty_tasks(self, monotonic: Callable[[], float], stack: AsyncExitStack) -> dict[str, Work]:
+        """Return a background task for each destination that has a key for PagerDuty's API, by name."""
+        planner = self.engine.committer.planner
+        tasks: dict[str, Work] = {}
+        for name, settings in planner.routes.with_api_key.items():
+            from cfa.pagerduty.reader import AcknowledgementReader
+
+            reader = AcknowledgementReader(name, settings, self.engine, self.store, monotonic)
+            stack.push_async_callback(reader.close)
+            planner.pager_holds.append(reader.hold_back)
+            tasks[f"acknowledgements-{name}"] = reader.run
         return tasks
 
     # --- deployments ---

@@ -218,6 +218,7 @@ async def build(
         jobs |= ports.troubles(engine, store, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
+        jobs |= features.pagerduty_tasks(ports.monotonic, stack)
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run

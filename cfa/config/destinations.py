@@ -32,11 +32,14 @@ from fivenines_core.model.settings import (
 NotifiedSeverity = Literal["page", "ticket"]
 
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
+PAGERDUTY_API_URL = "https://api.pagerduty.com"
 LOG_NAME = "log"
 
 _ACCESS_FIELDS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file", "tenant")
 _ADDRESS_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "routing_key", "smtp")
 """The order of the fields in :attr:`Destination.address`, which is stored. Never change it."""
+_API_FIELDS = ("api_key_file", "api_key", "api_url")
+"""These are no part of the address, so that adding or replacing an API key pages nobody again."""
 
 
 class KindTraits(NamedTuple):
@@ -78,7 +81,7 @@ KINDS = {
     ),
     "pagerduty": KindTraits(
         "pagerduty", "PagerDuty", "The file with PagerDuty's routing key, or the key as ${NAME}.",
-        ("routing_key_file", "routing_key"), ("url", "ca_file"), is_secret=True, reader="pager",
+        ("routing_key_file", "routing_key"), ("url", "ca_file", *_API_FIELDS), is_secret=True, reader="pager",
     ),
     "smtp": KindTraits(
         "mail", "mail", "A mail address, or a mapping with the keys `to` and `server`.", ("smtp",), reader="people"
@@ -214,6 +217,15 @@ class Destination(Access):
     routing_key: Annotated[str | None, Holds.SECRET] = Field(
         None, repr=False, description="The key, as ${NAME}, instead of routing_key_file."
     )
+    api_key_file: TokenFile | None = Field(
+        None, description="The file with a read-only key for PagerDuty's REST API, to see acknowledgements made there."
+    )
+    api_key: Annotated[str | None, Holds.SECRET] = Field(
+        None, repr=False, description="The API key, as ${NAME}, instead of api_key_file."
+    )
+    api_url: Url | None = Field(
+        None, description=f"PagerDuty's REST API: {PAGERDUTY_API_URL} by default, or https://api.eu.pagerduty.com."
+    )
     smtp: SmtpConfig | None = None
     severities: tuple[NotifiedSeverity, ...] = Field(
         (),
@@ -274,6 +286,21 @@ class Destination(Access):
             raise ValueError(f"group_seconds is for {', '.join(batching)}: {self.kind} takes one incident at a time")
         return self
 
+    @model_validator(mode="after")
+    def _check_api(self) -> Self:
+        if self.api_key and self.api_key_file:
+            raise ValueError("either api_key or api_key_file")
+        if self.api_url:
+            checked_url(self.api_url)
+            if not self.has_api_key:
+                raise ValueError("api_url needs api_key or api_key_file")
+        return self
+
+    @property
+    def has_api_key(self) -> bool:
+        """True if fivenines can ask PagerDuty who has acknowledged this destination's pages."""
+        return bool(self.api_key or self.api_key_file)
+
     @property
     def traits(self) -> KindTraits:
         """The traits of its kind."""
@@ -286,7 +313,7 @@ class Destination(Access):
         The first tells it from other destinations. The second stays the same if its files move to another folder.
         """
         names = dict.fromkeys((*_ADDRESS_FIELDS, *self.traits.address, *self.traits.options))
-        fields = [getattr(self, name) for name in names if self.kind != "log"]
+        fields = [getattr(self, name) for name in names if self.kind != "log" and name not in _API_FIELDS]
         if smtp := self.smtp:
             fields = [smtp.host, smtp.port, *sorted(map(str.lower, smtp.recipients))]
         portable = [field.name if isinstance(field, Path) else field for field in fields]

@@ -5,19 +5,22 @@ An *alert* is one service's problem within an incident. It reaches a destination
 not accepted the page; or an *escalation* names it, because nobody has acknowledged the page in time.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from cfa.config.destinations import NotifiedSeverity
 from cfa.delivery.comparison import BY_ROUTE, Owed, Routing
 from cfa.delivery.routes import Routes, concerns
-from cfa.delivery.tracked import IsFailing, Routings, TrackedIncident
+from cfa.delivery.tracked import Routings, TrackedIncident
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import LOG, Notification
+from cfa.incidents.notification import LOG, Notification, Reported
 from cfa.incidents.source import Source
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
+
+MayEscalate = Callable[[TrackedIncident, str, float], bool]
+"""A function that says whether a service's escalation, which was due at the given time, may go out now."""
 
 
 def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None) -> Owed:
@@ -105,7 +108,7 @@ def _destinations_of(
 
 
 def current_routings(
-    tracked: TrackedIncident, routes: Routes, overdue: Sequence[Notification], is_failing: IsFailing, now: float
+    tracked: TrackedIncident, routes: Routes, overdue: Sequence[Notification], may_escalate: MayEscalate, now: float
 ) -> Routings:
     """Return the alerts that each destination is owed now, by routes, fallbacks and escalations together.
 
@@ -118,7 +121,7 @@ def current_routings(
         _add_fallback(routings, tracked, routes, notification)
     # Problems of the monitoring and test pages do not wake the next person in line.
     if tracked.incident.category not in ("monitoring", "fire_drill"):
-        _add_escalations(routings, tracked, routes, is_failing, now)
+        _add_escalations(routings, tracked, routes, may_escalate, now)
     return routings
 
 
@@ -138,29 +141,28 @@ def _add_fallback(routings: Routings, tracked: TrackedIncident, routes: Routes, 
 
 
 def _add_escalations(
-    routings: Routings, tracked: TrackedIncident, routes: Routes, is_failing: IsFailing, now: float
+    routings: Routings, tracked: TrackedIncident, routes: Routes, may_escalate: MayEscalate, now: float
 ) -> None:
     incident = tracked.incident
     for escalation in routes.escalations:
-        for service in _unacknowledged_services(tracked, paged_by=now - escalation.after_seconds):
+        for told in _unacknowledged_pages(tracked, paged_by=now - escalation.after_seconds):
+            service = told.service
             if not concerns(escalation.services, incident, tracked.parts.get(service)):
                 continue
-            # An alert stays open for a while after its service works again, to see whether the recovery lasts. It is
-            # not escalated during that time.
-            if not is_failing(incident, service):
+            if not may_escalate(tracked, service, told.at + escalation.after_seconds):
                 continue
             for name in escalation.to:
                 _add(routings, routes.aliases[name], [service], Routing("escalation", escalation.after_seconds))
 
 
-def _unacknowledged_services(tracked: TrackedIncident, paged_by: float) -> list[str]:
-    """Return the services whose latest page was planned at or before ``paged_by``, and is not acknowledged."""
+def _unacknowledged_pages(tracked: TrackedIncident, paged_by: float) -> list[Reported]:
+    """Return the reported alerts whose latest page was planned at or before ``paged_by``, and is not acknowledged."""
     # The log destination gets every page, but wakes nobody. The wait for an escalation therefore counts from the log's
     # page only if no other destination was told of the incident.
     records = [record for name, record in tracked.records.items() if name != LOG]
     if not records:
         records = list(tracked.records.values())
-    services = []
+    pages = []
     for record in records:
         for told in record.open:
             alert = tracked.alerts.get(told.service)
@@ -168,8 +170,8 @@ def _unacknowledged_services(tracked: TrackedIncident, paged_by: float) -> list[
             # mean that it has not paged again since.
             is_latest_page = alert is not None and told.stage == "page" and told.pages == alert.pages
             if alert and is_latest_page and told.at <= paged_by and not alert.is_acknowledged:
-                services.append(told.service)
-    return services
+                pages.append(told)
+    return pages
 
 
 def _add(routings: Routings, destination: str, services: Iterable[str], routing: Routing) -> None:

@@ -18,7 +18,7 @@ from dataclasses import replace
 import msgspec
 
 from cfa.delivery import older_releases
-from cfa.delivery.comparison import Routing, Steps, compare, services_still_open
+from cfa.delivery.comparison import AlertFacts, Routing, Steps, compare, services_still_open
 from cfa.delivery.facts import MERGE_SECONDS, gather_facts
 from cfa.delivery.owed import current_routings, routed_alerts
 from cfa.delivery.packing import choose_heading, pack
@@ -26,7 +26,7 @@ from cfa.delivery.plain_message import plain_message
 from cfa.delivery.record import Record
 from cfa.delivery.routes import Routes
 from cfa.delivery.shown_incident import shown_incident
-from cfa.delivery.tracked import IsFailing, PlanningContext, Routings, TrackedIncident
+from cfa.delivery.tracked import HoldBack, IsFailing, PlanningContext, Routings, TrackedIncident
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import CHANGED, Notification
 from cfa.messages.titles import NO_INVENTORY
@@ -63,6 +63,8 @@ class Planner:
         self.faults = FaultBarrier()
         self.is_failing: IsFailing = lambda *_: True
         self.refresh: Refresh = _as_it_is
+        self.pager_holds: list[HoldBack] = []
+        """A function for each pager that is asked for acknowledgements before an escalation or a reminder."""
 
     def plan(self, event: IncidentEvent, now: float | None = None) -> tuple[Notification, ...]:
         """Return the notifications that an incident's new version calls for. ``now`` defaults to the event's time."""
@@ -126,10 +128,17 @@ class Planner:
     def _routings(self, tracked: TrackedIncident, overdue: Sequence[Notification], now: float) -> Routings:
         """Return who is owed which alert. If fallbacks or escalations raise an exception, the routes still count."""
         try:
-            return current_routings(tracked, self.routes, overdue, self.is_failing, now)
+            return current_routings(tracked, self.routes, overdue, self._may_escalate, now)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
             self.faults.handle(f"incident {tracked.incident.id}", error)
             return tracked.routed
+
+    def _may_escalate(self, tracked: TrackedIncident, service: str, due_at: float) -> bool:
+        # An alert stays open for a while after its service works again, to see whether the recovery lasts. It is not
+        # escalated during that time.
+        if not self.is_failing(tracked.incident, service):
+            return False
+        return not self._hold_back(tracked, service, due_at)
 
     def _plan_destination(self, context: PlanningContext, refresh: Refresh) -> list[Notification]:
         """Return the message that a destination is due, if any, and add it to the destination's record."""
@@ -165,7 +174,24 @@ class Planner:
 
     def _steps(self, context: PlanningContext) -> Steps:
         self._match_record_to_alerts(context.record, context.tracked)
-        return {service: compare(facts, context.now) for service, facts in gather_facts(context).items()}
+        return {
+            service: compare(self._without_held_reminder(context.tracked, facts), context.now)
+            for service, facts in gather_facts(context).items()
+        }
+
+    def _without_held_reminder(self, tracked: TrackedIncident, facts: AlertFacts) -> AlertFacts:
+        if facts.told is None or not facts.is_reminder_due:
+            return facts
+        interval = self._inventory.remind_seconds_of(tracked.incident.service_of(facts.alert)) or 0.0
+        due_at = max(facts.told.at, facts.told.reminded_at) + interval
+        if self._hold_back(tracked, facts.alert.service, due_at):
+            return replace(facts, is_reminder_due=False)
+        return facts
+
+    def _hold_back(self, tracked: TrackedIncident, service: str, due_at: float) -> bool:
+        # Every function is called, so that the pagers are asked at the same time and their waits do not add up.
+        must_wait = [hold_back(tracked, service, due_at) for hold_back in self.pager_holds]
+        return any(must_wait)
 
     def _is_worth_sending(self, message: Notification, incident: Incident) -> bool:
         # A pager, such as PagerDuty, is sent only the events that open, update or close its alerts.

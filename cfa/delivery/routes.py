@@ -66,11 +66,15 @@ class Routes:
         """Maps each name to the one under which its address is notified."""
         self.fallbacks: dict[str, Destination] = {}
         """For each destination that has a fallback, the settings of the first of its names that configures one."""
+        self.with_api_key: dict[str, Destination] = {}
+        """For each destination that has a key for PagerDuty's API, the settings of the first of its names with one."""
         for name, settings in configured.items():
             first_name = self._first_name_by_address.setdefault(settings.address, name)
             self.aliases[name] = first_name
             if settings.fallback:
                 self.fallbacks.setdefault(first_name, settings)
+            if settings.has_api_key:
+                self.with_api_key.setdefault(first_name, settings)
 
         named_by_routes = {name for route in routes for name in route.to}
         named_by_escalations = {name for escalation in escalations for name in escalation.to}

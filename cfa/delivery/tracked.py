@@ -48,6 +48,13 @@ class TrackedIncident:
         return " ".join((*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")))
 
 
+HoldBack = Callable[[TrackedIncident, str, float], bool]
+"""A function that says whether a service's escalation or reminder, which was due at the given time, must wait.
+
+It waits for a few seconds at most, while a pager is asked whether somebody has acknowledged the page there.
+"""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanningContext:
     """Everything that goes into the next message about one incident to one destination."""

@@ -33,7 +33,7 @@ from cfa.engine.collector_clock import CollectorClock
 from cfa.engine.counter_pipeline import CounterPipelinePort
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.feed_status import FeedStatus
-from cfa.engine.operator_actions import CATCHING_UP, ActionQueue, ActionResult
+from cfa.engine.operator_actions import CATCHING_UP, OUTDATED, ActionQueue, ActionResult
 from cfa.engine.pings import PingQueue
 from cfa.engine.recovery import Cell, differences, responding_cells
 from cfa.engine.replay import Replay
@@ -218,9 +218,12 @@ class Engine:
         """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
         return self._collector_clock.now()
 
-    async def act(self, action: OperatorAction) -> ActionResult:
-        """Apply an operator's action and return once it is durable, or return the reason for rejecting it."""
-        result = await self._actions.submit(action)
+    async def act(self, action: OperatorAction, is_current: Callable[[], bool] = lambda: True) -> ActionResult:
+        """Apply an operator's action and return once it is durable, or return the reason for rejecting it.
+
+        The action waits while the loop evaluates entries. It is rejected unless ``is_current`` still holds after that.
+        """
+        result = await self._actions.submit(action, is_current)
         if isinstance(result, RecordedAction) and self.counter_pipeline is not None:
             await self.counter_pipeline.apply_actions()
         return result
@@ -440,12 +443,12 @@ class Engine:
 
     async def _apply_queued_actions(self) -> None:
         """Apply the queued operator actions, committing each one separately with its events."""
-        for action, future in self._actions.drain():
-            result = await self._apply_action(action)
+        for action, is_current, future in self._actions.drain():
+            result = await self._apply_action(action, is_current)
             if not future.done():
                 future.set_result(result)
 
-    async def _apply_action(self, action: OperatorAction) -> ActionResult:
+    async def _apply_action(self, action: OperatorAction, is_current: Callable[[], bool]) -> ActionResult:
         # Refuse actions during a replay: they would be recorded at a position that is already committed.
         if self._replay.is_behind(self.cursor):
             return CATCHING_UP
@@ -458,6 +461,8 @@ class Engine:
                 rejection = self._check_stored_incident(action, stored, rejection)
         if rejection is not None:
             return rejection
+        if not is_current():
+            return OUTDATED
 
         self._uncommitted = True
         recorded, events = self._actions.perform(action, after=self.cursor, at=at)

@@ -10,7 +10,8 @@ the same positions in the feed.
 
 import asyncio
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
 
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import ActionRejection, OperatorAction, RecordedAction
@@ -22,6 +23,16 @@ ActionResult = RecordedAction | ActionRejection
 CATCHING_UP = ActionRejection(
     "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
 )
+QUEUE_FULL = ActionRejection("too_many", f"{MAX_QUEUED} actions wait already; try again in a second")
+OUTDATED = ActionRejection("not_open", "the incident changed while the action waited")
+
+
+class QueuedAction(NamedTuple):
+    """An action that waits for its turn. It is applied only if ``is_current`` then returns True."""
+
+    action: OperatorAction
+    is_current: Callable[[], bool]
+    result: asyncio.Future[ActionResult]
 
 
 class ActionQueue:
@@ -30,7 +41,7 @@ class ActionQueue:
     def __init__(self, evaluator: Evaluator) -> None:
         self._evaluator = evaluator
         self._to_replay: deque[RecordedAction] = deque()
-        self._waiting: list[tuple[OperatorAction, asyncio.Future[ActionResult]]] = []
+        self._waiting: list[QueuedAction] = []
         self._uncommitted: list[RecordedAction] = []
         self.queued = asyncio.Event()
 
@@ -51,19 +62,19 @@ class ActionQueue:
         while self._to_replay and self._to_replay[0].after < before:
             self._evaluator.act(self._to_replay.popleft())
 
-    async def submit(self, action: OperatorAction) -> ActionResult:
+    async def submit(self, action: OperatorAction, is_current: Callable[[], bool]) -> ActionResult:
         """Queue an action and return its result once it is durable or rejected."""
         if len(self._waiting) >= MAX_QUEUED:
-            return ActionRejection("too_many", f"{MAX_QUEUED} actions wait already; try again in a second")
+            return QUEUE_FULL
         future: asyncio.Future[ActionResult] = asyncio.get_running_loop().create_future()
-        self._waiting.append((action, future))
+        self._waiting.append(QueuedAction(action, is_current, future))
         self.queued.set()
         return await future
 
-    def drain(self) -> list[tuple[OperatorAction, asyncio.Future[ActionResult]]]:
+    def drain(self) -> list[QueuedAction]:
         """Empty the queue and return the actions whose callers still wait. The loop must complete each future."""
         self.queued.clear()
-        waiting = [(action, future) for action, future in self._waiting if not future.done()]
+        waiting = [queued for queued in self._waiting if not queued.result.done()]
         self._waiting = []
         return waiting
 

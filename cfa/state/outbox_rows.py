@@ -62,6 +62,15 @@ class OutboxRows:
         latest = ((decode_notification(body), at) for body, _, at in rows)
         return [each if delivered_at else replace(each, address="") for each, delivered_at in latest]
 
+    def delivered_pager_events(self, incident: str) -> list[tuple[float, Notification]]:
+        """Return an incident's delivered notifications that have ``events``, in order, each after its delivery time."""
+        rows = self._db.execute(
+            "SELECT delivered_at, body FROM outbox WHERE incident = ? AND delivered_at IS NOT NULL "
+            "AND destination != 'log' AND json_array_length(CAST(body AS TEXT), '$.events') > 0 ORDER BY number",
+            (incident,),
+        )
+        return [(delivered_at, decode_notification(body)) for delivered_at, body in rows]
+
     def notification_counts(self, incident: str) -> dict[str, Counter[str]]:
         """Return the latest number of each kind of notification about an incident, by destination.
 

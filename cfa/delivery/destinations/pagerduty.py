@@ -65,6 +65,13 @@ def build_events(
     return [{"routing_key": routing_key, **body} for body in bodies]
 
 
+def dedup_key(prefix: str, incident_id: str, suffix: str) -> str:
+    """Return the key by which PagerDuty knows a page or a ticket."""
+    # The suffix tells an incident's ticket and pages apart, so a key that is too long is cut before the suffix.
+    chars_before_suffix = MAX_KEY_CHARS - len(suffix)
+    return (prefix + incident_id)[:chars_before_suffix] + suffix
+
+
 def _build_event(notification: Notification, event: PagerEvent, message: Message, dedup_prefix: str) -> dict[str, Any]:
     incident = notification.incident
     action: str = event.action
@@ -72,12 +79,9 @@ def _build_event(notification: Notification, event: PagerEvent, message: Message
     # acknowledged the incident here, the update passes that on, so that PagerDuty stops escalating.
     if action == "update":
         action = "trigger" if incident.acknowledged_at is None else "acknowledge"
-    # The suffix tells an incident's ticket and pages apart, so a key that is too long is cut before the suffix.
-    chars_before_suffix = MAX_KEY_CHARS - len(event.suffix)
-    key = (dedup_prefix + incident.id)[:chars_before_suffix] + event.suffix
     body: dict[str, Any] = {
         "event_action": action,
-        "dedup_key": key,
+        "dedup_key": dedup_key(dedup_prefix, incident.id, event.suffix),
         "client": "fivenines",
         "client_url": message.link.url,
     }
@@ -101,7 +105,8 @@ def _payload(notification: Notification, message: Message) -> dict[str, Any]:
         "component": ", ".join(incident.operations) or incident.category,
         "group": region,
         "class": notification.labels["alertname"],
-        "custom_details": {**_details(message), **notification.labels},
+        # ``cfa.pagerduty`` reads the destination back, to tell apart two teams' alerts that have the same key.
+        "custom_details": {**_details(message), **notification.labels, "sent_to": notification.destination},
     }
 
 

@@ -96,6 +96,8 @@ def shorthand(fill):
     counters = fill("Counters", total="requests_total", bad='code="500"', scrape=[URL], **user)
     webhook = (*LOGINS, "url_file", "secret_file", "ca_file", "certificate_file", "key_file")
     keys = ("routing_key", "routing_key_file")
+    api_keys = ("api_key", "api_key_file")
+    api = fill("Destination", *api_keys, only=api_keys, api_url=URL)
     return {
         "defaults": fill("Defaults", proxy=proxy),
         "services": {
@@ -112,7 +114,7 @@ def shorthand(fill):
             fill("Notice", only=("slack",), slack=fill.file(URL + SECRET)),
             fill("Notice", only=("apprise",), apprise=fill.file(f"json://{HOST}:9/{SECRET}")),
             {"webhook": fill("Destination", only=webhook, **user)},
-            {"pagerduty": fill("Destination", *keys, only=keys)},
+            {"pagerduty": fill("Destination", *keys, only=keys) | api},
             {"mail": fill("SmtpConfig", to="ops@example.org", username="me", security="tls")},
         ],
     }

@@ -1,0 +1,101 @@
+"""Decide which pages to ask PagerDuty about, and which alerts an acknowledgement there covers (pure).
+
+An acknowledgement is read up to half a minute after it was given, and PagerDuty goes on showing it whatever happens
+next. So it counts like a tap on the link of the last message that its page had by then, and covers nothing newer.
+"""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from cfa.delivery.tracked import TrackedIncident
+from cfa.incidents.alert_status import AlertStatus
+from cfa.incidents.notification import TICKET_SUFFIX, Notification, Reported, page_number
+from cfa.people.links import covered_alerts
+from fivenines_core.model.renames import Renames
+from fivenines_core.wire.flapping import STAYS_DOWN
+
+
+class Page(NamedTuple):
+    """One page at one destination. Its key in PagerDuty is the incident's id followed by ``suffix``."""
+
+    destination: str
+    incident: str
+    suffix: str
+
+
+class Acknowledgement(NamedTuple):
+    """A person's acknowledgement in PagerDuty. ``at`` is in UTC, rounded down to a second."""
+
+    at: float
+    by: str
+
+
+def pages_to_ask_about(tracked: TrackedIncident, destination: str, service: str) -> list[Page]:
+    """Return the open pages whose acknowledgement could cover a service: its own latest page, and any later one."""
+    alert = tracked.alerts.get(service)
+    record = tracked.records.get(destination)
+    if alert is None or record is None or alert.phase != "firing" or alert.is_acknowledged:
+        return []
+    told = record.open_alert(service)
+    if told is None or told.stage == "ticket":
+        return []
+    open_suffixes = [suffix for suffix in record.held if suffix != TICKET_SUFFIX]
+    own_numbers = [page_number(entry.suffix) for entry in told.entries if entry.suffix != TICKET_SUFFIX]
+    if own_numbers:
+        suffixes = [suffix for suffix in open_suffixes if page_number(suffix) >= max(own_numbers)]
+    else:
+        # A service that the latest page named while it was pending shares that page without an entry.
+        suffixes = open_suffixes[-1:]
+    return [Page(destination, tracked.incident.id, suffix) for suffix in suffixes]
+
+
+def last_message_seen(
+    page: Page, deliveries: Sequence[tuple[float, Notification]], acknowledgement: Acknowledgement
+) -> Notification | None:
+    """Return the page's last message before an acknowledgement, or None if that is older than the page.
+
+    It can be older, because PagerDuty may group a page into an incident that somebody has taken already. ``deliveries``
+    has the destination's messages in order, each with the time at which PagerDuty accepted it.
+    """
+    seen = None
+    for delivered_at, message in deliveries:
+        # This also stops at a message in the very second of the acknowledgement. Nobody had time to read that one.
+        if delivered_at > acknowledgement.at:
+            break
+        actions = {event.action for event in message.events if event.suffix == page.suffix}
+        # The update of an acknowledged incident reaches PagerDuty as a bare "acknowledge", without its text.
+        is_update_with_text = "update" in actions and message.incident.acknowledged_at is None
+        if "trigger" in actions or is_update_with_text:
+            seen = message
+    return seen
+
+
+def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, renames: Renames) -> list[str]:
+    """Return the unacknowledged services that somebody has taken who acknowledged a page after the message ``seen``."""
+    known = {renames.name(told.service): told for told in seen.told if told.is_open}
+    pending = {renames.name(part.service) for part in seen.incident.affected if part.state == "pending"}
+    covered = []
+    for alert in covered_alerts(seen, tracked, page.destination, renames):
+        service = alert.service
+        if page not in pages_to_ask_about(tracked, page.destination, service):
+            continue
+        if service in known:
+            is_covered = not _has_news(alert, known[service], tracked.failing_at(service))
+        else:
+            # Services that fail together fire a moment apart, so the page may have listed this one as pending.
+            is_covered = service in pending and not alert.worse_checks
+        if is_covered:
+            covered.append(service)
+    return covered
+
+
+def _has_news(alert: AlertStatus, known: Reported, failing_at: str) -> bool:
+    """Return whether something has happened since ``known`` that would have ended an acknowledgement given then."""
+    has_got_worse = bool(alert.worse_checks) and alert.changes > known.changes
+    # A return keeps no ``worse_checks`` until it pages, so any change in where it fails may be for the worse.
+    has_return_changed = known.stage == "returned" and failing_at != known.failing_at
+    if has_got_worse or has_return_changed:
+        return True
+    # Whoever acknowledges a return knows that it may last.
+    has_only_stayed_down = alert.reason == STAYS_DOWN and alert.pages == known.pages + 1
+    return alert.pages != known.pages and not has_only_stayed_down
