@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from fivenines.commands.checking import check_results
+from fivenines.commands.checking.check_api_keys import ApiKeyResult, check_api_keys
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.checking.check_results import FAILS, OK
@@ -20,7 +21,7 @@ from fivenines.config import Config
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
-    """The results of all tests, by kind: checks, DynamoDB tables, request counters, test pages and jobs."""
+    """The results of all tests, by kind: checks, DynamoDB tables, request counters, test pages, jobs, API keys."""
 
     checks: list[check_results.CheckResult] = []
     tables: list[TableCheckResult] = []
@@ -28,6 +29,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
     pages: list[PageDeliveryResult] = []
     jobs: list[JobCheckResult] = []
     destination_titles: dict[str, str] = {}
+    api_keys: list[ApiKeyResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
@@ -54,6 +56,15 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 )
                 for result in self.pages
             ),
+            *(
+                (
+                    _status_label(result.error),
+                    self.destination_titles.get(result.destination, result.destination),
+                    "the API key",
+                    result.error or "may read incidents",
+                )
+                for result in self.api_keys
+            ),
         ]
 
     def as_json(self) -> dict[str, Any]:
@@ -76,6 +87,10 @@ class PreflightResults(msgspec.Struct, frozen=True):
             "destinations": [
                 {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.pages
             ],
+            "api_keys": [
+                {"name": result.destination, "ok": result.error is None, "error": result.error}
+                for result in self.api_keys
+            ],
         }
 
 
@@ -84,14 +99,15 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
 
     Raise RuntimeError if a destination needs a Python package that is not installed.
     """
-    checks, tables, counters = await asyncio.gather(
+    checks, tables, counters, api_keys = await asyncio.gather(
         run_configured_checks(config),
         check_tables(config.canary.share_of(*config.own_zones)),
         check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
+        check_api_keys(config.cfa),
     )
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
     return PreflightResults(
-        checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations)
+        checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations), api_keys
     )
 
 

@@ -15,6 +15,7 @@ from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
+from fivenines.config.unseen_acknowledgements import unseen_acknowledgements
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines.embedded.sign_in import missing_tokens
@@ -68,6 +69,8 @@ def check(
     loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), demo_problem(Config()) or "")
     origin = (loaded or Config()).origin
     warnings = [*origin.warnings, *origin.unset, *(change_warnings(loaded) if loaded else ())]
+    if loaded:
+        warnings += unseen_acknowledgements(origin.tree, loaded.cfa)
     if loaded and (files_of or _is_wired_by_hand(loaded)):
         warnings += missing_tokens(loaded, sections)
     print_warnings(warnings)
