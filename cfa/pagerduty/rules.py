@@ -73,17 +73,20 @@ def last_message_seen(
 def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, renames: Renames) -> list[str]:
     """Return the unacknowledged services that somebody has taken who acknowledged a page after the message ``seen``."""
     known = {renames.name(told.service): told for told in seen.told if told.is_open}
-    pending = {renames.name(part.service) for part in seen.incident.affected if part.state == "pending"}
+    listed = {renames.name(part.service) for part in seen.incident.affected if part.until is None}
     covered = []
     for alert in covered_alerts(seen, tracked, page.destination, renames):
         service = alert.service
         if page not in pages_to_ask_about(tracked, page.destination, service):
             continue
-        if service in known:
-            is_covered = not _has_news(alert, known[service], tracked.failing_at(service))
+        was_being_released = alert.released_at is not None and alert.released_at <= seen.at
+        awaited_its_page = service not in known or (was_being_released and alert.pages > known[service].pages)
+        if awaited_its_page:
+            # A page also lists the services that are about to share it: those that are still pending, and those that
+            # wait for their first probe after a mute.
+            is_covered = service in listed and not alert.worse_checks
         else:
-            # Services that fail together fire a moment apart, so the page may have listed this one as pending.
-            is_covered = service in pending and not alert.worse_checks
+            is_covered = not _has_news(alert, known[service], tracked.failing_at(service))
         if is_covered:
             covered.append(service)
     return covered

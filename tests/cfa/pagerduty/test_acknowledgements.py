@@ -6,6 +6,7 @@ import pytest
 
 from cfa.config.destinations import Destination
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.incidents.silence import Mute
 from cfa.pagerduty.client import PagerDutyClient
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
@@ -111,7 +112,7 @@ async def test_neither_an_integration_nor_a_resolved_incident_acknowledges(site,
     assert site.received("boss") == ["trigger shop"]
 
 
-@pytest.mark.parametrize(("name", "shown"), [("Ann\t\u200dLee", "Ann Lee"), (None, "somebody in PagerDuty")])
+@pytest.mark.parametrize(("name", "shown"), [("Ann\t\u200dLee", "Ann Lee"), ("", "somebody in PagerDuty")])
 async def test_any_name_can_acknowledge(site, name, shown):
     await start(site)
     await site.run(10, "shop")
@@ -190,6 +191,26 @@ async def test_a_service_that_the_page_named_as_pending_is_covered(site):
     await site.run(10, "shop", "blog")
     acknowledge(site)
     await site.run(30, "shop", "blog")
+    assert site.taken() == {"shop": "Ann", "blog": "Ann"}
+
+
+@pytest.mark.parametrize("seconds_before_mute", [0, 40])
+async def test_the_page_after_a_mute_covers_all_the_services_that_it_lists(site, seconds_before_mute):
+    await start(site, {"shop": {}, "blog": {"every": "10s"}}, after=600)
+    await site.run(seconds_before_mute, "shop", "blog")
+    now = site.account.clock()
+    mute = Mute(
+        id="s-1",
+        kind="silence",
+        scope={"service": "*"},
+        starts_at=now,
+        ends_at=now + 36,
+        author="ada",
+    )
+    await site.act("mute", mute.id, mute=mute)
+    await site.run(41, "shop", "blog")
+    acknowledge(site)
+    await site.run(35, "shop", "blog")
     assert site.taken() == {"shop": "Ann", "blog": "Ann"}
 
 
