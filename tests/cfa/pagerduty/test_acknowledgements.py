@@ -215,11 +215,14 @@ async def test_the_page_after_a_mute_covers_all_the_services_that_it_lists(site,
 
 
 async def test_a_service_that_joins_after_the_acknowledgement_is_not_covered(site):
-    await start(site, {"shop": {}, "blog": {"every": "20s", "page_after": "0s"}})
+    await start(site, {"shop": {}, "blog": {"every": "20s"}}, after=90)
+    site.story.address_of = lambda _: "192.0.2.1:80"  # a shared address puts both into one incident
+    await site.run(17)
     await site.run(10, "shop", "blog")
     acknowledge(site)
     site.account.answers.clear()
-    await site.run(28, "shop", "blog")
+    await site.run(60, "shop", "blog")
+    assert site.received("chat") == ["trigger shop", "update blog,shop"]
     await site.answer()
     await site.run(60, "shop", "blog")
     assert site.taken() == {"shop": "Ann"}
