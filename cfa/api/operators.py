@@ -7,7 +7,7 @@ before the response is sent. See ``docs/reference/api.md``.
 import secrets
 import time
 from collections import deque
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from typing import Any
 
 from aiohttp import web
@@ -15,8 +15,8 @@ from aiohttp import web
 from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
-from cfa.incidents.followers import needs_under
-from cfa.incidents.silence import Mute, MuteKind, exact_services
+from cfa.incidents.silence import Mute, MuteKind
+from cfa.incidents.team_mutes import with_needs, with_teams
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import StateStore
@@ -93,10 +93,10 @@ class OperatorApi:
         body = await parse_body(request, MuteBody)
         kind = _mute_kind(request)
         mute = self._build_mute(body, kind)
-        if mute.exclude:
-            inventory, region = self._engine.config.inventory, self._engine.config.region
-            needs = {name: own for name in inventory.services if (own := needs_under(mute, name, inventory, region))}
-            mute = replace(mute, needs=needs)
+        config = self._engine.config
+        if "team" in body.scope:
+            mute = with_teams(mute, self._teams_in(body.scope), config.inventory)
+        mute = with_needs(mute, config.inventory, config.region)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
             return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
@@ -120,7 +120,7 @@ class OperatorApi:
         return Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
-            scope=self._without_team(body.scope),
+            scope={key: value for key, value in body.scope.items() if key != "team"},
             operations=body.operations,
             severity=body.severity,
             starts_at=starts_at,
@@ -134,17 +134,15 @@ class OperatorApi:
             public_message=body.public_message.strip(),
         )
 
-    def _without_team(self, scope: dict[str, str]) -> dict[str, str]:
-        """Replace ``team`` with its present services, so that the mute's past stays when one of them moves."""
-        if "team" not in scope:
-            return scope
+    def _teams_in(self, scope: dict[str, str]) -> list[str]:
+        """Return the teams that a new mute's scope names, or raise :class:`RequestRejected`."""
         if "service" in scope:
             raise RequestRejected(422, "bad_value", "a scope has either team or service; add one for each")
-        inventory, teams = self._engine.config.inventory, scope["team"].split(",")
-        names = [name for team in teams for name in team_services(inventory, team.strip(), 422)]
+        teams = [team.strip() for team in scope["team"].split(",")]
+        names = [name for team in teams for name in team_services(self._engine.config.inventory, team, 422)]
         if not names:
             raise RequestRejected(422, "bad_value", f"team {scope['team']} owns no service; name the services instead")
-        return {key: value for key, value in scope.items() if key != "team"} | {"service": exact_services(names)}
+        return teams
 
     async def _expire_mute(self, request: web.Request) -> web.Response:
         """Serve ``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``. ``?by=`` names the operator."""

@@ -283,9 +283,11 @@ class Engine:
         """Run until cancelled, and save a final snapshot on exit."""
         try:
             # Repeat the actions that were taken after the snapshot, but before the next entry.
-            self._actions.replay(before=self.cursor + 1)
+            self._replay_actions(before=self.cursor + 1)
             await self._step_jobs()
             while True:
+                if self._actions.has_uncommitted:  # a team's mute was revised
+                    await self._save([], snapshot=True)
                 await self._read_and_evaluate()
         finally:
             # With uncommitted events there is no snapshot, so that the next run evaluates their entries again.
@@ -381,7 +383,7 @@ class Engine:
         yielded_at = self._monotonic()
         for entry in entries:
             began = self._monotonic()
-            self._actions.replay(before=entry.cursor)
+            self._replay_actions(before=entry.cursor)
             events = self._step(entry)
             if self._replay.is_new(entry, self.cursor):
                 new_events += events
@@ -391,7 +393,7 @@ class Engine:
                 await asyncio.sleep(0)
                 yielded_at = self._monotonic()
         # The actions that followed the last entry are replayed now, because no further entry may come.
-        self._actions.replay(before=self.cursor + 1)
+        self._replay_actions(before=self.cursor + 1)
         return new_events
 
     def _step(self, entry: FeedEntry) -> list[IncidentEvent]:
@@ -437,6 +439,12 @@ class Engine:
         self.cursor = oldest - 1
 
     # --- Operator actions ---
+
+    def _replay_actions(self, before: int) -> None:
+        """Repeat the stored actions before an entry. Where the earlier run ended, this run's teams take effect."""
+        self._actions.replay(before)
+        if not self._replay.is_behind(self.cursor):
+            self._actions.revise_team_mutes(after=self.cursor, at=max(self.now(), self._clock()))
 
     async def _apply_queued_actions(self) -> None:
         """Apply the queued operator actions, committing each one separately with its events."""

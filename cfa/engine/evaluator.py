@@ -272,9 +272,13 @@ class Evaluator(EvaluatorState):
 
     def act(self, recorded: RecordedAction) -> list[IncidentEvent]:
         """Apply an operator's action between two entries and return the resulting events."""
-        self.at = max(self.at, recorded.at)
         self.triage.applied = recorded.number  # the sequence number of the last action applied
         action = recorded.action
+        if action.mute is not None and action.mute.revision > 0:
+            # A team's mute is revised at a start, when older results may still wait in the feed. Moving the clock past
+            # them would make the canaries seem silent. The next entry or tick applies the mute to the alerts.
+            return self.triage.apply_action(action, self.at)
+        self.at = max(self.at, recorded.at)
         run = self.faults.run
         events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
         closed: list[IncidentEvent] = []

@@ -15,6 +15,7 @@ from collections.abc import Iterable
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.team_mutes import revisions_due
 
 MAX_QUEUED = 64
 
@@ -32,6 +33,7 @@ class ActionQueue:
         self._to_replay: deque[RecordedAction] = deque()
         self._waiting: list[tuple[OperatorAction, asyncio.Future[ActionResult]]] = []
         self._uncommitted: list[RecordedAction] = []
+        self._has_revised_mutes = False
         self.queued = asyncio.Event()
 
     def load_for_replay(self, stored: Iterable[RecordedAction]) -> None:
@@ -50,6 +52,20 @@ class ActionQueue:
         """
         while self._to_replay and self._to_replay[0].after < before:
             self._evaluator.act(self._to_replay.popleft())
+
+    def revise_team_mutes(self, *, after: int, at: float) -> None:
+        """Bring the teams' mutes into line with the configuration, once all stored actions have been replayed."""
+        if self._has_revised_mutes or self.is_replaying:
+            return
+        self._has_revised_mutes = True  # another configuration needs another start
+        config = self._evaluator.config
+        for action in revisions_due(self._evaluator.triage.mutes.values(), config.inventory, config.region, at):
+            self.perform(action, after=after, at=at)
+
+    @property
+    def has_uncommitted(self) -> bool:
+        """True if an action has been applied, but not yet handed over to be stored."""
+        return bool(self._uncommitted)
 
     async def submit(self, action: OperatorAction) -> ActionResult:
         """Queue an action and return its result once it is durable or rejected."""

@@ -7,14 +7,23 @@ The alarm engine's live state forgets a window a day after its end, but the stat
 failures happened during maintenance.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
+from typing import NamedTuple, Self
 
 import msgspec
 
 from cfa.incidents.actions import RecordedAction
 from cfa.incidents.silence import Mute
 from fivenines_core.wire.notice import Notice
+
+
+class Revision(NamedTuple):
+    """A team's ``mute`` with the services that it covers from the time ``at`` on."""
+
+    at: float
+    mute: Mute
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,6 +33,8 @@ class Window:
     ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier than ``planned_end`` if an operator ended
     the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming:
     for a repetition, that is the end of the previous window.
+
+    A team's mute may have had ``revisions`` since it was created, so ask :meth:`parts` which services it covers.
     """
 
     mute: Mute
@@ -32,6 +43,21 @@ class Window:
     start: float
     planned_end: float
     end: float
+    revisions: Sequence[Revision] = ()
+
+    def parts(self) -> list[Self]:
+        """Return the window divided wherever its services changed, each part with the mute as it was at that time."""
+        changes = {revision.at for revision in self.revisions if self.start < revision.at < self.end}
+        return [
+            replace(self, mute=self._mute_at(start), start=start, end=end, revisions=())
+            for start, end in pairwise([self.start, *sorted(changes), self.end])
+        ]
+
+    def _mute_at(self, at: float) -> Mute:
+        for revision in reversed(self.revisions):
+            if revision.at <= at:
+                return revision.mute
+        return self.mute
 
     def has_started(self, at: float) -> bool:
         """Return whether the window is in progress or completed at ``at``."""
@@ -58,6 +84,8 @@ class MaintenanceLog:
         """The time of creation and the mute of each maintenance, by the number of the action that created it."""
         self._numbers: dict[str, int] = {}
         """The latest action that created each mute id. Clients may reuse the id of an ended mute."""
+        self._revisions: dict[int, list[Revision]] = {}
+        """The revisions of each team's maintenance, by the number of the action that created it."""
 
     def extend(self, journal: Iterable[RecordedAction]) -> None:
         """Read further actions, in order."""
@@ -65,7 +93,9 @@ class MaintenanceLog:
             self.applied = recorded.number
             action = recorded.action
             # The subject of each of these actions is the id of the mute or of the notice.
-            if action.mute is not None:
+            if action.mute is not None and action.mute.revision > 0:
+                self._revise_mute(action.mute, recorded.at)
+            elif action.mute is not None:
                 self._add_mute(action.mute, recorded)
             elif action.kind == "expire":
                 self._end_mute(action.subject, recorded.at)
@@ -80,6 +110,11 @@ class MaintenanceLog:
         self._numbers[recorded.action.subject] = recorded.number
         if mute.kind == "maintenance":
             self._created[recorded.number] = (recorded.at, mute)
+
+    def _revise_mute(self, mute: Mute, at: float) -> None:
+        number = self._numbers.get(mute.id)
+        if number in self._created:
+            self._revisions.setdefault(number, []).append(Revision(at, mute))
 
     def _end_mute(self, mute_id: str, at: float) -> None:
         number = self._numbers.get(mute_id)
@@ -102,11 +137,12 @@ class MaintenanceLog:
         windows: list[Window] = []
         for number, (created_at, mute) in self._created.items():
             if mute.over_at > since:  # ``over_at`` is the end of all its repetitions
-                windows += _occurrences(mute, number, max(created_at, since), at)
+                revisions = tuple(self._revisions.get(number, ()))
+                windows += _occurrences(mute, number, revisions, max(created_at, since), at)
         return sorted(windows, key=lambda window: (window.start, window.number))
 
 
-def _occurrences(mute: Mute, number: int, since: float, at: float) -> Iterator[Window]:
+def _occurrences(mute: Mute, number: int, revisions: Sequence[Revision], since: float, at: float) -> Iterator[Window]:
     """Yield the window that is current or next at ``since``, and its repetitions that were announced by ``at``."""
     announced_at = since
     while True:
@@ -119,6 +155,7 @@ def _occurrences(mute: Mute, number: int, since: float, at: float) -> Iterator[W
             start=current.starts_at,
             planned_end=current.ends_at,
             end=min(current.ends_at, mute.over_at),
+            revisions=revisions,
         )
         announced_at = current.ends_at
         if not mute.repeat or announced_at > at or announced_at >= mute.over_at:

@@ -5,7 +5,7 @@ An *alert* is one service's problem within an incident, and it is *muted* while 
 and other incidents that have already paged for the same failures.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from cfa.incidents.silence import Mute
 
@@ -28,9 +28,23 @@ def mute_reason(muted_by: Iterable[str], mutes: Mapping[str, Mute]) -> str:
     return "explained"
 
 
-def unmute_reason(muted_by: tuple[str, ...], mutes: Mapping[str, Mute], at: float) -> str:
-    """Return why an alert is no longer muted, given the ``muted_by`` that it had until now."""
-    # A mute that is still active has stopped applying because the failure has outgrown its scope.
-    if any(mutes[name].is_active(at) for name in muted_by if name in mutes):
-        return BROADER
-    return _ENDINGS[mute_reason(muted_by, mutes)]
+def unmute_reason(
+    muted_by: tuple[str, ...], mutes: Mapping[str, Mute], at: float, services: Collection[str] = ()
+) -> str:
+    """Return why an alert is no longer muted, given the ``muted_by`` that it had until now.
+
+    ``services`` are those through which a mute can apply to the alert: its own, if it has one, and those that it needs.
+    """
+    active = [mutes[name] for name in muted_by if name in mutes and mutes[name].is_active(at)]
+    # A team's mute has ended for the services that have left the team. Any other mute that is still active has stopped
+    # applying because the failure has outgrown its scope.
+    if all(_have_left(services, mute) for mute in active):
+        return _ENDINGS[mute_reason(muted_by, mutes)]
+    return BROADER
+
+
+def _have_left(services: Collection[str], mute: Mute) -> bool:
+    if mute.revision == 0 or not any(services):
+        return False
+    members = {name for names in mute.teams.values() for name in names}
+    return members.isdisjoint(services)

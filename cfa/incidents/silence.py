@@ -21,7 +21,7 @@ from cfa.incidents.incident import SEVERITY_ORDER, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import AffectedService, Severity
-from fivenines_core.wire.marks import MuteScope, Timestamp
+from fivenines_core.wire.marks import MuteScope, ServiceName, Timestamp
 
 MuteKind = Literal["silence", "maintenance"]
 
@@ -87,8 +87,12 @@ class Mute:
     """For a window with ``exclude``: maps each dependent service to the services under maintenance that it needs.
 
     ``{"shop": ["db"]}`` says that shop's downtime is excluded too while db is down. This is copied from the
-    configuration when the window is added, so that a later change of ``needs`` alters no past figure.
+    configuration when the window is added or revised, so that a later change of ``needs`` alters no past figure.
     """
+    teams: dict[str, list[ServiceName]] = field(default_factory=dict)
+    """For a mute that was added with ``team``: the services of each team. ``scope`` lists the same services."""
+    revision: int = 0
+    """How often it has been changed to follow its teams (:mod:`cfa.incidents.team_mutes`)."""
 
     @property
     def over_at(self) -> float:

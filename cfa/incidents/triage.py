@@ -166,7 +166,8 @@ class Triage:
             reason = mute_reason(triaged.muted_by, self.mutes)
             return [triaged.record("muted", at, reason, note=", ".join(triaged.muted_by))]
         if was_muted_by and not triaged.muted_by:
-            reason = unmute_reason(was_muted_by, self.mutes, at)
+            services = [triaged.incident.service_of(alert) for alert in triaged.alerts if not alert.muted_by]
+            reason = unmute_reason(was_muted_by, self.mutes, at, services)
             return [triaged.record("unmuted", at, reason, note=", ".join(was_muted_by))]
         return [triaged.event("updated", at, "changed")]
 

@@ -41,16 +41,16 @@ class ActionRows:
     def _delete_actions_before(self, cutoff: float) -> None:
         """Delete old actions, except those that created a notice or a repeating window still in force at ``cutoff``."""
         expired = []
-        lasting: dict[str, int] = {}
+        lasting: dict[str, list[int]] = {}  # a team's window has a further action for each revision
         for row in self._db.execute("SELECT * FROM actions WHERE at < ? ORDER BY number", (cutoff,)).fetchall():
             recorded = _decode_action(row)
             action = recorded.action
             if action.kind == "notice" or (action.mute is not None and action.mute.repeat):
-                lasting[action.subject] = recorded.number
+                lasting.setdefault(action.subject, []).append(recorded.number)
                 continue
             expired.append(recorded.number)
             if action.kind in ("expire", "end_notice") and action.subject in lasting:
-                expired.append(lasting.pop(action.subject))
+                expired += lasting.pop(action.subject)
         self._db.executemany("DELETE FROM actions WHERE number = ?", [(number,) for number in expired])
 
     def _reset_action_positions(self) -> None:

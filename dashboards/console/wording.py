@@ -28,6 +28,7 @@ OPERATIONS = {
 }
 SCOPE_LABELS = {
     "region": "region",
+    "team": "team",
     "service": "service",
     "zone": "zone",
     "endpoint": "endpoint",

@@ -69,11 +69,16 @@ def _table_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 
 def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
-    """Yield a line for each ``service`` in a silence or window, as the API lists them, that matches no service."""
+    """Yield a line for each service or team in a silence or window, as the API lists them, that matches no service."""
     for mute in mutes:
+        kind = "silence" if mute.kind == "silence" else "maintenance window"
+        if mute.teams:  # its services will follow the new configuration
+            for team in mute.teams:
+                if not inventory.services_of(team):
+                    yield f"the {kind} {mute.id} is for the team {team}, which owns no service"
+            continue
         patterns = [inventory.renames.name(each) for each in patterns_in("service", mute.scope.get("service", "*"))]
         misfits = [each for each in patterns if not any(fnmatchcase(name, each) for name in inventory.services)]
-        kind = "silence" if mute.kind == "silence" else "maintenance window"
         effect = "has no effect" if misfits == patterns else "applies only in part"
         for pattern in misfits if inventory.services else ():
             yield f"the {kind} {mute.id} {effect}: {unknown_service(pattern, inventory)}"

@@ -48,6 +48,9 @@ class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
 
     The times of a repeating window are those of the first; in the status, of the present one. ``exclude`` takes its
     downtime out of the figures, and ``needs`` maps dependent services to what they need.
+
+    If it was added with ``team``, ``teams`` has each team's present services, which ``scope`` lists too. ``revision``
+    counts how often they have changed.
     """
 
     id: str
@@ -67,6 +70,15 @@ class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
     expired_at: float | None = None
     expired_by: str | None = None
     needs: dict[str, list[str]] = {}
+    teams: dict[str, list[str]] = {}
+    revision: int = 0
+
+    @property
+    def shown_scope(self) -> dict[str, str]:
+        """The scope for people to read, which names the teams before their services."""
+        if not self.teams:
+            return self.scope
+        return {"team": ",".join(self.teams), **self.scope, "service": self.scope["service"] or "(none)"}
 
 
 class Mute(MuteSettings, frozen=True, kw_only=True):

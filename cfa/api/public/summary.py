@@ -73,20 +73,19 @@ class SummaryBuilder:
             self.rows, key=lambda name: self._inventory.title_of(name).casefold()
         )
         self._total = len(self._names) if names else len(numbers)
+        self._services_by_mute: dict[tuple[int, int], list[str] | None] = {}
 
     def build(self, maintenance: MaintenanceLog, counts: Mapping[str, CountsByDay]) -> public.Summary:
         """Return the summary. ``counts`` holds the days of each service whose history could be read."""
         windows = maintenance.windows(self.calendar.midnights[0], self._at)
+        parts = [part for window in windows for part in window.parts()]
         followers: Followers = defaultdict(set)
-        started: dict[str, list[Window]] = defaultdict(list)
-        for window, names in self._announced(windows, {}):
-            for name in (names or self.rows) if window.has_started(self._at) else ():
-                started[name].append(window)
+        started = self._started_by_service(parts)
         impacts: dict[str, list[Impact]] = defaultdict(list)
         entries = []
         for incident in self._incidents:
             own = [
-                self._impact(incident, name, started[name], windows, followers)
+                self._impact(incident, name, started[name], parts, followers)
                 for name in self._catalogue.services_of(incident)
                 if name in self.rows
             ]
@@ -136,16 +135,38 @@ class SummaryBuilder:
             if (names or not notice.services) and self._at - (notice.ended_at or self._at) < ENDED_NOTICE_SECONDS:
                 yield notice_entry(notice, names, self._region)
 
+    def _started_by_service(self, parts: Iterable[Window]) -> defaultdict[str, list[Window]]:
+        """Return the parts of windows that have started, for each service that they may concern."""
+        started = defaultdict(list)
+        for part in parts:
+            names = self._services_in(part)
+            if names is None or not part.has_started(self._at):
+                continue
+            for name in names or self.rows:
+                started[name].append(part)
+        return started
+
     def _announced(self, windows: Sequence[Window], followers: Followers) -> list[tuple[Window, list[str]]]:
         """Pair each public window with its services, and then its followers."""
-        series = {window.number: window.mute for window in windows}
-        services = {number: self._services_under(mute) for number, mute in series.items()}
-        found = ((each, services[each.number], followers.get((each.number, each.start), set())) for each in windows)
-        return [
-            (window, [*(names or ()), *sorted(others.difference(names or ()))])
-            for window, names, others in found
-            if names is not None or others
-        ]
+        announced = []
+        for window in windows:
+            # A team's window names the present services while it lasts, and afterwards all that it has covered.
+            parts = window.parts() if window.is_over(self._at) else window.parts()[-1:]
+            names: list[str] = []
+            for part in parts:
+                names += self._services_in(part) or []
+                names += sorted(followers.get((part.number, part.start), ()))
+            is_for_infrastructure = self._services_in(window) == []
+            if names or is_for_infrastructure:
+                announced.append((window, list(dict.fromkeys(names))))
+        return announced
+
+    def _services_in(self, window: Window) -> list[str] | None:
+        """Return :meth:`_services_under` the window's mute, computed only once for all its repetitions."""
+        key = (window.number, window.mute.revision)
+        if key not in self._services_by_mute:
+            self._services_by_mute[key] = self._services_under(window.mute)
+        return self._services_by_mute[key]
 
     def _services_under(self, mute: Mute) -> list[str] | None:
         """Return the published services that a window names: none if it is for a zone, and None if it is not public."""

@@ -318,5 +318,5 @@ def mute_text(mute: Mute, zone: str = "UTC") -> str:
     ends_at = mute.expired_at or mute.span.ends_at
     comment = f": {escape_for_terminal(mute.comment)}" if mute.comment else ""
     times = f"{format_timestamp(mute.span.starts_at, zone)} – {format_timestamp(ends_at, zone)}"
-    what, when = f"{format_scope(mute.scope)}{only}{upto}", f"{format_recurrence(mute)}{times}{excluded}"
+    what, when = f"{format_scope(mute.shown_scope)}{only}{upto}", f"{format_recurrence(mute)}{times}{excluded}"
     return f"{mute.id}{state}  {what}  {when}  {mute.author}{comment}"

@@ -1,0 +1,47 @@
+"""Keep the silences and maintenance windows of teams in step with the configuration (pure).
+
+A team's mute lists the team's services in its scope, so it is matched like any other mute. When the alarm engine starts
+with a configuration in which the team has other services, it records a *revision* of the mute in the journal of
+operator actions. A replay therefore changes the mute at the same point, and the journal shows which services a window
+covered at any time in the past.
+"""
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+from cfa.incidents.actions import OperatorAction
+from cfa.incidents.followers import needs_under
+from cfa.incidents.silence import Mute, exact_services
+from fivenines_core.model.inventory import Inventory
+
+
+def with_teams(mute: Mute, teams: Collection[str], inventory: Inventory) -> Mute:
+    """Return the mute for the services that these teams own now."""
+    services_by_team = {team: inventory.services_of(team) for team in teams}
+    names = [name for services in services_by_team.values() for name in services]
+    # If there are no names, ``service`` is empty and matches nothing. A scope without the key would match everything.
+    scope = mute.scope | {"service": exact_services(names)}
+    return replace(mute, teams=services_by_team, scope=scope)
+
+
+def with_needs(mute: Mute, inventory: Inventory, region: str) -> Mute:
+    """Return the mute with the configuration's ``needs``, if it is a window whose downtime is excluded."""
+    if not mute.exclude:
+        return mute
+    needs = {name: needed for name in inventory.services if (needed := needs_under(mute, name, inventory, region))}
+    return replace(mute, needs=needs)
+
+
+def revisions_due(mutes: Iterable[Mute], inventory: Inventory, region: str, at: float) -> list[OperatorAction]:
+    """Return an action for each team's mute that is not over, and differs from the configuration."""
+    actions = []
+    for mute in mutes:
+        if not mute.teams or mute.over_at <= at:
+            continue
+        current = with_teams(mute, mute.teams, inventory)
+        current = with_needs(current, inventory, region)
+        if current != mute:
+            revised = replace(current, revision=mute.revision + 1)
+            text = "the team's services have changed"
+            actions.append(OperatorAction(kind="mute", by="fivenines", subject=mute.id, text=text, mute=revised))
+    return actions
