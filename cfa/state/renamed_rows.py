@@ -38,8 +38,9 @@ def rename_stored_services(path: Path, renames: Renames) -> None:
 
 def _rename_in_bodies(database: sqlite3.Connection, table: str, former: str, renames: Renames) -> None:
     key, body_type = _TABLES[table]
-    query = f"SELECT {key}, body FROM {table} WHERE instr(CAST(body AS TEXT), ?)"  # noqa: S608 -- constants
-    for row_key, body in database.execute(query, (f'"{former}',)).fetchall():
+    # The name begins a JSON string, or follows a comma in a mute's list of services.
+    query = f"SELECT {key}, body FROM {table} WHERE instr(CAST(body AS TEXT), ?) OR instr(CAST(body AS TEXT), ?)"  # noqa: S608 -- constants
+    for row_key, body in database.execute(query, (f'"{former}', f",{former}")).fetchall():
         stored = msgspec.json.decode(body)
         if (renamed := with_current_names(stored, body_type, renames)) != stored:
             update = f"UPDATE {table} SET body = ? WHERE {key} = ?"  # noqa: S608 -- constants

@@ -3,6 +3,7 @@
 import msgspec
 import pytest
 
+from cfa.state.renamed_rows import rename_stored_services
 from fivenines.config.misfits import misfit_mutes
 from fivenines_core.wire.api_monitoring import Mute
 from tests.cfa.detectors.checks.story import Story
@@ -22,7 +23,9 @@ async def company(tmp_path):
 async def reconfigure(company, services, *, is_killed=False):
     teams = {each["team"]: {"notify": {"webhook": company.engine_url}} for each in services.values()}
     company.story = Story(services, teams=teams)
-    company.config = company.config.model_copy(update={"inventory": company.story.config.cfa.inventory})
+    kept = ("data_dir", "port", "collector", "operator_token_file", "pair", "destinations", "routes")
+    company.config = company.story.config.cfa.model_copy(update={key: getattr(company.config, key) for key in kept})
+    rename_stored_services(company.folder / "cfa.sqlite", company.config.inventory.renames)
     await company.restart(is_killed=is_killed)
 
 
@@ -144,11 +147,14 @@ async def test_old_revisions_are_kept_as_long_as_their_repeating_window(company)
     assert await company.actions() == []
 
 
-async def test_a_rename_does_not_turn_planned_work_into_an_incident(company):
-    await mute_ops(company, exclude=True)
+@pytest.mark.parametrize("scope", [OPS, {"service": "queue,db"}])
+async def test_a_rename_does_not_turn_planned_work_into_an_incident(company, scope):
+    await mute_ops(company, scope=scope, exclude=True)
     await company.run(40, "db")
     await company.run(20)
     await reconfigure(company, {"pg": OPS | {"was": "db"}, "queue": OPS, "blog": WEB})
     await company.run(2)
     assert (await downtimes(company))["pg"] == 0
-    assert (await status_page(company))["incidents"] == []
+    summary = await status_page(company)
+    assert summary["incidents"] == []
+    assert summary["maintenance"][0]["services"] == ["pg", "queue"]
