@@ -14,8 +14,9 @@ from cfa.engine.engine import Engine
 from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS, OperatorAction
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.notification import Notification
-from cfa.messages.compose import compose
-from cfa.messages.message import MessageContext
+from cfa.messages.compose import describe_incident
+from cfa.messages.message import Message, MessageContext
+from cfa.messages.narrowing import narrowed
 from cfa.people.links import LinkSigner, covered_alerts
 from cfa.state.database import StateStore
 from cfa.state.people_rows import LINK_SECONDS
@@ -134,6 +135,7 @@ class PeopleApi:
             await self._session_user(request),
         )
         sent, alerts = await self._open_link(body.link)
+        message = self._current_message(sent, alerts)
         waiting = [alert.service for alert in alerts if alert.acknowledged_at is None]
         if body.confirm and not waiting:
             raise RequestRejected(409, "link_used", "This page has been acknowledged already.")
@@ -141,11 +143,20 @@ class PeopleApi:
             by = user.name if user else config.inventory.destination_title(sent.destination)[:MAX_AUTHOR_CHARACTERS]
             services = tuple(filter(None, waiting))
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
-        message = compose(sent, MessageContext(config.console_url, config.inventory))
         facts = [row[:2] for row in message.services] + [fact[:2] for fact in message.facts]
         return json_response(
             LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
         )
+
+    def _current_message(self, sent: Notification, alerts: list[AlertStatus]) -> Message:
+        """Describe the services of a link as they are now. It may be opened long after its message was sent."""
+        config = self._engine.config
+        planner = self._engine.committer.planner
+        now = self._engine.now()
+        services = {alert.service for alert in alerts} | {part.service for part in sent.incident.affected}
+        incident = planner.refresh(planner.tracked[sent.incident.id].incident)
+        context = MessageContext(config.console_url, config.inventory)
+        return describe_incident(narrowed(incident, services, now), context, now)
 
     async def _open_link(self, text: str) -> tuple[Notification, list[AlertStatus]]:
         store, engine = self._store, self._engine

@@ -41,6 +41,14 @@ async def test_the_timeline_names_the_person_or_else_the_destination(company, is
     assert [each["by"] for each in timeline if each["event"] == "acknowledged"] == [OPS if is_removed else "ann"]
 
 
+async def test_a_link_shows_how_long_its_own_services_have_been_down_by_now(company):
+    link = await company.page("db", "blog")
+    await company.run(120, "db", "blog")
+    shown = await company.console("GET", link)
+    assert shown.has_status_and_text(200, "(2 min")
+    assert "blog" not in shown.text
+
+
 async def test_an_altered_link_is_refused(company):
     link = await company.page("db", "blog")
     payload, signature = link.split(".")
