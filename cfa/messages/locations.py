@@ -7,6 +7,7 @@ from cfa.incidents.fleet_reasons import FleetReason
 from cfa.messages.description import MAX_NAME_CHARS, Description, Situation, some_of
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.canary_report import UnusableCheck
 
@@ -71,7 +72,7 @@ _WORDING = {
         "cannot run",
         "cannot run",
         "Not probed from there",
-        "fix that cause, or choose other locations with `from`",
+        "fix that cause",
         "running",
     ),
     FleetReason.NO_LOCATION: _Wording(
@@ -125,10 +126,20 @@ def headline(reason: FleetReason, locations: Sequence[str], checks: Sequence[str
     return " ".join(filter(None, (*parts, _named("check", checks))))
 
 
-def problem_sentence(reason: FleetReason, location: str, check: str, detail: str) -> str:
+def problem_sentence(reason: FleetReason, location: str, check: str, detail: str, inventory: Inventory) -> str:
     """Say what is wrong with one location, and what to do."""
     text = headline(reason, [location], [check] if check else [])
-    return one_line(f"{text}{': ' if detail else ''}{detail}; {_WORDING[reason].step}")
+    return one_line(f"{text}{': ' if detail else ''}{detail}; {_next_step(reason, [location], inventory)}")
+
+
+def _next_step(reason: FleetReason, locations: Sequence[str], inventory: Inventory) -> str:
+    step = _WORDING[reason].step
+    if reason is not FleetReason.CHECKS_UNUSABLE:
+        return step
+    has_other_locations = any(name not in locations for name in inventory.locations)
+    if has_other_locations:
+        return f"{step}, or choose other locations with `from`"
+    return f"{step}; a file that was missing is found without a restart"
 
 
 def _named(noun: str, names: Sequence[str]) -> str:
@@ -146,13 +157,14 @@ def describe_locations(situation: Situation) -> Description:
         title += f"; nothing watches {situation.names(unwatched)}"
     subject = " at ".join(filter(None, (_named("check", incident.checks), _named("location", locations))))
     is_centre = reason is FleetReason.SILENT and len(locations) > 1 and {*locations} == {*situation.inventory.joined}
+    step = _next_step(reason, locations, situation.inventory)
     return Description(
         subject=subject,
         title=title,
         lead=f"{wording.effect} {situation.since}." + (" An outage could go unnoticed." if unwatched else ""),
         services=unwatched,
         facts=tuple(_facts(situation))[:MAX_LISTED],
-        steps=(*(["check that the centre's port can be reached from outside"] if is_centre else []), wording.step),
+        steps=(*(["check that the centre's port can be reached from outside"] if is_centre else []), step),
         recovery=wording.recovery,
     )
 

@@ -21,12 +21,15 @@ def fleet_status(detector: FleetDetector, inventory: Inventory, at: float) -> Fl
     for problem in detector.assessment.problems(at):
         if problem.reason not in _TRANSIENT or detector.lasted(problem, at) >= SETTLE_SECONDS:
             problems[problem.location].append(problem)
-    locations = (_status(detector, name, problems[name], at, name in inventory.joined) for name in inventory.locations)
+    locations = (_status(detector, name, problems[name], at, inventory) for name in inventory.locations)
     unwatched = tuple(detector.assessment.unwatched(at))
     return Fleet(at=at, locations=tuple(locations), unwatched=unwatched, digests=dict(inventory.digests))
 
 
-def _status(detector: FleetDetector, name: str, problems: Sequence[Problem], at: float, joined: bool) -> LocationStatus:
+def _status(
+    detector: FleetDetector, name: str, problems: Sequence[Problem], at: float, inventory: Inventory
+) -> LocationStatus:
+    joined = name in inventory.joined
     location, assigned = detector.locations.get(name), detector.assessment.assigned_checks(name)
     if location is None or location.seen_at is None:
         return LocationStatus(name=name, state="waiting", joined=joined, assigned_checks=assigned)
@@ -45,7 +48,7 @@ def _status(detector: FleetDetector, name: str, problems: Sequence[Problem], at:
         clock_offset_seconds=None if offset is None else round(offset, 3),
         unusable=tuple(location.unusable.values()),
         problems=tuple(
-            LocationProblem(each.reason.value, problem_sentence(each.reason, name, each.check, each.detail))
+            LocationProblem(each.reason.value, problem_sentence(each.reason, name, each.check, each.detail, inventory))
             for each in problems
         ),
     )
