@@ -18,7 +18,6 @@ from prometheus_client import CollectorRegistry
 
 from canary.client.faults import Fault
 from canary.config import CanaryConfig
-from canary.config.secret_files import renewed_secret
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report
@@ -113,10 +112,9 @@ async def run(
 
 
 def _share_of(config: CanaryConfig, zone: str) -> CanaryConfig:
-    """Return the settings with only the targets of ``zone``. Raises ``ValueError`` or ``OSError`` if they are unusable."""
+    """Return the settings with only the targets of ``zone``. Raises ``ValueError`` if they are unusable."""
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     if not config.collectors and config.jetstream is None:
         raise ValueError("canary.collectors is empty: name at least one collector to report to")
-    renewed_secret(config.secret_access_key_file, "secret_access_key_file")  # report a missing file even if unused
     return config.share_of(zone)

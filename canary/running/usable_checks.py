@@ -1,9 +1,10 @@
 """Set aside the checks that this machine cannot run, so that one missing file stops no other check (shell)."""
 
-import contextlib
 from typing import NamedTuple, cast
 
+from canary.client.tls import tls_context
 from canary.config import CanaryConfig
+from canary.config.tables import tables
 from canary.kinds.kind import Kind, NotPermitted
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.canary_report import UnusableCheck
@@ -20,17 +21,40 @@ class UsableChecks(NamedTuple):
 
 
 def usable_checks(config: CanaryConfig) -> UsableChecks:
-    """Prepare each check, and leave out those that lack a file, a script or a driver. It blocks on files and imports."""
-    usable = []
-    unusable = []
-    for check in config.checks:
+    """Leave out the checks and DynamoDB endpoints that lack a file, a script or a driver. It blocks while loading them."""
+    # A check without a permission does run. Each of its probes then reports that it has no result.
+    problems = {check.name: setup_problem(cast("Kind", check), permissions=False) for check in config.checks}
+    problems |= _endpoint_problems(config)
+    checks = tuple(check for check in config.checks if not problems[check.name])
+    endpoints = tuple(endpoint for endpoint in config.endpoints if endpoint.name not in problems)
+    unusable = tuple(
+        UnusableCheck(check=name, reason="cannot_prepare", detail=problem)
+        for name, problem in problems.items()
+        if problem
+    )
+    return UsableChecks(config.model_copy(update={"checks": checks, "endpoints": endpoints}), unusable)
+
+
+def setup_problem(check: Kind, *, permissions: bool = True) -> str:
+    """Return the file, library or permission that the check lacks here, with the remedy; empty if it can run."""
+    try:
+        check.prepare()
+    except (OSError, ValueError) as error:
+        if permissions or not isinstance(error, NotPermitted):
+            return without_secrets(str(error))
+    return ""
+
+
+def _endpoint_problems(config: CanaryConfig) -> dict[str, str]:
+    """Return the cause for each DynamoDB endpoint whose access key or ``ca_file`` cannot be loaded here, by its name."""
+    problems = {}
+    for table in tables(config):
+        from canary.dynamodb.store import signer_of  # noqa: PLC0415 -- only for tables
+
         try:
-            # A check without a permission does run. Each of its probes then reports that it has no result.
-            with contextlib.suppress(NotPermitted):
-                cast("Kind", check).prepare()
+            signer_of(table)
+            tls_context(str(config.ca_file) if config.ca_file else None)
         except (OSError, ValueError) as error:
-            detail = without_secrets(str(error))
-            unusable.append(UnusableCheck(check=check.name, reason="cannot_prepare", detail=detail))
-        else:
-            usable.append(check)
-    return UsableChecks(config.model_copy(update={"checks": tuple(usable)}), tuple(unusable))
+            for endpoint in table.endpoints:
+                problems[endpoint.name] = without_secrets(str(error))
+    return problems

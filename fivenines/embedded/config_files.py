@@ -8,7 +8,7 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
-from canary.kinds.kind import Kind, NotPermitted
+from canary.running.usable_checks import setup_problem
 from cfa.api.ping_tokens import token_problems
 from cfa.config import CfaConfig
 from fivenines.config import Config
@@ -56,6 +56,13 @@ def check_problems(config: Config, skip: Collection[str] = (), *, permissions: b
             yield _at(config, location, problem)
 
 
+def endpoint_problems(config: Config) -> list[str]:
+    """Return a line for each unusable file of a DynamoDB endpoint."""
+    keys = ("canary.endpoints.", "canary.secret_access_key_file", "canary.ca_file")
+    problems = (problem for key, problem in _setting_problems(config, ("canary",)) if key.startswith(keys))
+    return list(dict.fromkeys(problems))
+
+
 def destination_problems(config: Config) -> list[str]:
     """Return a line for each file or library that keeps a notification from being sent. Nothing is sent."""
     own = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, NeededBy.NOTIFICATIONS))
@@ -90,16 +97,6 @@ def without_place(problem: str) -> str:
 def _at(config: Config, location: KeyPath, problem: str) -> str:
     path, node, line = locate(location, config.origin.tree)
     return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
-
-
-def setup_problem(check: Kind, *, permissions: bool = True) -> str:
-    """Return the file, library or permission that the check lacks here, with the remedy; empty if it can run."""
-    try:
-        check.prepare()
-    except (OSError, ValueError) as error:
-        if permissions or not isinstance(error, NotPermitted):
-            return without_secrets(str(error))
-    return ""
 
 
 def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tuple[str, str]]:

@@ -21,11 +21,11 @@ from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import AddressedCheck
 from canary.config.names import format_address
 from canary.kinds.kind import Kind
+from canary.running.usable_checks import setup_problem
 from fivenines.commands.checking.check_results import CheckResult
 from fivenines.commands.checking.remedies import Written
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations
-from fivenines.embedded.config_files import setup_problem
 from fivenines_core.io.validation_errors import locate
 
 HOST, LOCATION = "fivenines", "here"

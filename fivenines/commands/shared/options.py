@@ -78,10 +78,11 @@ def print_warnings(warnings: Iterable[str]) -> None:
 
 
 def warn_of_unusable_checks(config: Config) -> None:
-    """Print a warning for each check that lacks a file or a library on this machine. The others run all the same."""
-    from fivenines.embedded.config_files import check_problems  # noqa: PLC0415 - it imports aiohttp and numpy
+    """Print a warning for each check or table that lacks a file or a library here. The others run all the same."""
+    from fivenines.embedded.config_files import check_problems, endpoint_problems  # noqa: PLC0415 - slow to import
 
     print_warnings(f"a check cannot run: {problem}" for problem in check_problems(config))
+    print_warnings(f"a table cannot be probed: {problem}" for problem in endpoint_problems(config))
 
 
 def load_effective_config(path: Path | None) -> Config:

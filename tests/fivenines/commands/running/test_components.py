@@ -70,13 +70,13 @@ def test_credentials_that_do_not_exist_yet_are_not_exported(tmp_path: Path, monk
 
 
 def test_a_missing_file_is_named_with_its_setting(tmp_path: Path) -> None:
-    """A canary without its key says which setting names it."""
+    """A canary without its token says which setting names it."""
     file = tmp_path / "mine.yaml"
     file.write_text(
-        "canary: {secret_access_key_file: nowhere, checks: [{name: it, kind: tcp, host: 127.0.0.1, port: 9}]}\n",
+        "canary: {collector_token_file: nowhere, checks: [{name: it, kind: tcp, host: 127.0.0.1, port: 9}]}\n",
         encoding="utf-8",
     )
     done = CliRunner().invoke(app, ["canary", "run", "--zone", "az1", "--config", str(file)])
     assert done.exit_code == 2
-    assert "canary.secret_access_key_file: " in done.stderr
+    assert "canary.collector_token_file: " in done.stderr
     assert "nowhere not found" in done.stderr
