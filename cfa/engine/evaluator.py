@@ -18,6 +18,7 @@ pages nobody twice.
 
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import partial
 from math import ceil
 from typing import Self
 
@@ -63,7 +64,7 @@ class Evaluator(EvaluatorState):
         # before, to notice a gap in their reports, and after, to close that incident if this entry ends the gap.
         run("statistics", self.statistics.advance, self.at)
         run("servers", self.servers.prune, self.at)
-        events = run("canaries", self._detect_missing_canaries, self.at)
+        events = run("canaries", partial(self._detect_missing_canaries, is_reporting=_is_sign_of_life(entry)), self.at)
         for detector in self.counter_detectors:
             events += run("counters", detector.evaluate, self.at)
 
@@ -136,8 +137,7 @@ class Evaluator(EvaluatorState):
             if has_lost_trust:
                 self._retract_host(health.host)
         self.statistics.ingest(entry, trusted=entry.host not in self.observers.untrusted)
-        is_sign_of_life = bool(entry.readings or entry.unobserved or entry.health)
-        if is_sign_of_life:
+        if _is_sign_of_life(entry):
             self.canary_at = self.at
         # The first probe of a table creates the detector for tables. From then on, that detector sees every canary's
         # entry, to start or extend its current *episode*: a run of failed probes.
@@ -201,17 +201,28 @@ class Evaluator(EvaluatorState):
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
 
-    def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
-        """Open or close the single incident that reports that no canary is sending results."""
+    def _detect_missing_canaries(
+        self, at: float, grace_seconds: float = 0.0, *, is_reporting: bool = False
+    ) -> list[IncidentEvent]:
+        """Open or close the single incident that reports that no canary is sending results.
+
+        ``is_reporting`` is true if a canary's entry is about to be ingested.
+        """
         if self.canary_at is None:
             return []
         are_silent = at - self.canary_at > BLIND_SECONDS + grace_seconds
         has_ticket = no_canaries.KEY in self.rules.tickets.open
         if not are_silent and not has_ticket:
             return []
+        # The collector starts first, so its first entries may be a little older than the engine's start.
+        has_just_started = abs(at - self.started_at) < no_canaries.START_GRACE_SECONDS
+        if are_silent and has_just_started and not is_reporting:
+            return []
         region = self.config.region
         server_status = self.servers.assess({"region": region}, since=self.canary_at, client_failures=0)
-        ticket_or_all_clear = no_canaries.detect_silence(region, at, self.canary_at, server_status)
+        ticket_or_all_clear = no_canaries.detect_silence(
+            region, at, self.canary_at, server_status, ends_now=is_reporting
+        )
         return self.rules.tickets.record(ticket_or_all_clear)
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
@@ -369,3 +380,8 @@ class Evaluator(EvaluatorState):
         evaluator = cls(config)
         snapshots.load(evaluator, data)
         return evaluator
+
+
+def _is_sign_of_life(entry: FeedEntry) -> bool:
+    """Return whether an entry shows that a canary is running."""
+    return entry.vantage is Vantage.CANARY and bool(entry.readings or entry.unobserved or entry.health)

@@ -3,6 +3,7 @@
 from cfa.incidents.incident import Incident
 from cfa.messages.description import Description, Situation, some_of
 from cfa.messages.message import Fact
+from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
@@ -11,6 +12,8 @@ MAX_LISTED = 5
 
 def describe_silence(situation: Situation) -> Description:
     """Describe a time in which no canary reports."""
+    if recovery := situation.incident.recovery:
+        return _describe_past_silence(situation, recovery.last_failure_at)
     return Description(
         subject="monitoring",
         title="monitoring is down: no probe results arrive",
@@ -19,6 +22,18 @@ def describe_silence(situation: Situation) -> Description:
             "check that all fivenines processes run and have disk space",
             "check your services by hand",
         ),
+    )
+
+
+def _describe_past_silence(situation: Situation, ended_at: float) -> Description:
+    """Describe a gap that was noticed only at its end, because fivenines itself was not running."""
+    began_at = situation.incident.first_failure_at
+    period = f"from {situation.time(began_at)} to {situation.time(ended_at)}"
+    return Description(
+        subject="monitoring",
+        title=f"monitoring was down for {duration(ended_at - began_at)}",
+        lead=f"No results arrived {period}. They arrive again, but an outage in that time may have been missed.",
+        steps=("unless fivenines was stopped on purpose, look for the cause in its log",),
     )
 
 

@@ -9,17 +9,22 @@ from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from cfa.incidents.source import Source
 from fivenines_core.model.formatting import time_of_day
-from fivenines_core.wire.incident import ServerAssessment
+from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 TIMER_GRACE_SECONDS = 5.0
 """The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
+START_GRACE_SECONDS = 5.0
+"""The time that the canaries get for their first report after a start. Scraped counters may arrive before it."""
 
 
-def detect_silence(region: str, at: float, canary_at: float, servers: ServerAssessment) -> Detection:
+def detect_silence(
+    region: str, at: float, canary_at: float, servers: ServerAssessment, *, ends_now: bool = False
+) -> Detection:
     """Return a ticket if the last canary report (``canary_at``) is too old, or else a clear signal.
 
-    ``servers`` is the servers' status since that report.
+    ``servers`` is the servers' status since that report. ``ends_now`` is true if a canary's report is just arriving, as
+    after a restart of fivenines. The ticket then tells of a gap that is over.
     """
     if at - canary_at <= BLIND_SECONDS:
         return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
@@ -36,4 +41,6 @@ def detect_silence(region: str, at: float, canary_at: float, servers: ServerAsse
         f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
         servers=servers,
     )
+    if ends_now:
+        details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=0)
     return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)

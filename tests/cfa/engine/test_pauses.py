@@ -2,7 +2,11 @@
 
 import pytest
 
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry
+from tests.cfa.delivery.site import text_of
 from tests.cfa.detectors.checks.story import down
+from tests.cfa.people.company import company_in
 from tests.cfa.status_story import StatusStory
 from tests.cfa.world import START
 
@@ -29,6 +33,16 @@ def test_days_in_which_nothing_was_probed_are_cut_out_of_an_outage(failing_secon
     assert len(tickets) == 2
 
 
+async def test_a_gap_that_is_noticed_at_its_end_is_told_in_the_past_tense(tmp_path):
+    async with company_in(tmp_path) as company:
+        company.skip(39)
+        await company.restart()
+        await company.run(2)
+    ticket, all_clear = map(text_of, company.got["hook"])
+    assert ticket.startswith("TICKET monitoring was down for 40 s")
+    assert all_clear.startswith("RESOLVED monitoring: back after 40 s")
+
+
 def test_a_reboot_is_no_downtime():
     story = StatusStory({"shop": {}})
     story.run(20, down("shop"))
@@ -36,3 +50,13 @@ def test_a_reboot_is_no_downtime():
     story.run(20, down("shop"))
     story.run(120)
     assert story.outages() == [("shop", 0, 20), ("shop", 200, 220)]
+
+
+@pytest.mark.parametrize(("after_start", "tickets"), [(-1, 0), (1, 0), (6, 1)])
+def test_counters_that_arrive_first_after_a_start_give_the_canaries_a_moment(after_start, tickets):
+    story = StatusStory({"shop": {}})
+    story.run(20)
+    pause(story, 40)
+    at = story.evaluator.started_at + after_start
+    entry = FeedEntry(cursor=1_000, received_at=at, host="web-1", zone="az1", vantage=Vantage.SERVER, readings=())
+    assert len(story.evaluator.step(entry)) == tickets
