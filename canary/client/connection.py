@@ -2,8 +2,6 @@
 
 import asyncio
 import contextlib
-import errno
-import os
 import socket
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -14,6 +12,7 @@ from canary.client.expiry import Chain
 from canary.client.response import MAX_BODY_BYTES, MalformedHttp, Response, ResponseParser
 from canary.client.tls_layer import TlsLayer
 from canary.config.names import is_address
+from fivenines_core.io.tcp import connect_to_ip
 
 OPEN_BODY_POLL_SECONDS = 0.1
 """How often a body of unknown length is evaluated. An ordinary page has ended by then, and is judged whole."""
@@ -230,29 +229,14 @@ async def open_tcp(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> socke
     try:
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        await _connect_socket(loop, sock, ip, port)
+        if is_address(ip):
+            await connect_to_ip(loop, sock, ip, port)
+        else:
+            await loop.sock_connect(sock, (ip, port))
     except BaseException:
         sock.close()
         raise
     return sock
-
-
-async def _connect_socket(loop: asyncio.AbstractEventLoop, sock: socket.socket, ip: str, port: int) -> None:
-    """Connect like ``loop.sock_connect``, but without the thread in which uvloop resolves even IP addresses."""
-    if not is_address(ip):
-        await loop.sock_connect(sock, (ip, port))
-        return
-    error = sock.connect_ex((ip, port))
-    if error in (errno.EINPROGRESS, errno.EWOULDBLOCK):
-        writable = asyncio.Event()
-        loop.add_writer(sock, writable.set)
-        try:
-            await writable.wait()
-        finally:
-            loop.remove_writer(sock)
-        error = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-    if error:
-        raise OSError(error, os.strerror(error))
 
 
 async def open_http(

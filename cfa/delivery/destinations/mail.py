@@ -36,6 +36,7 @@ from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.lookup_threads import addresses_of, in_own_thread
+from fivenines_core.io.tcp import connect_to_ip
 from fivenines_core.model.plain_text import one_line
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
@@ -199,7 +200,7 @@ async def _connect_to_address(address: str, port: int) -> socket.socket:
     with contextlib.ExitStack() as on_failure:
         connection = on_failure.enter_context(socket.socket(family))
         connection.setblocking(False)
-        await asyncio.get_running_loop().sock_connect(connection, (address, port))
+        await connect_to_ip(asyncio.get_running_loop(), connection, address, port)
         on_failure.pop_all()
     return connection
 
