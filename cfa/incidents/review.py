@@ -187,7 +187,8 @@ class Review:
 
         The alert pages if it still fails and nobody has acknowledged the failure.
         """
-        reason = unmute_reason(alert.muted_by, self.mutes, self.at)
+        service = self.incident.service_of(alert)
+        reason = unmute_reason(alert.muted_by, self.mutes, self.at, {service, *self.inventory.dependencies_of(service)})
         unmuted_at = alert.unmuted_at or self.at
         # The service may have recovered just as the mute ended, so the alert stays muted until a later probe fails.
         # There is no such wait if the failure has spread beyond a mute that is still active (``BROADER``).
