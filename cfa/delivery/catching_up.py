@@ -37,10 +37,19 @@ def condensed(backlog: Sequence[Notification], at: float) -> Notification:
         told=last.told,
         ended=_still_ended(backlog),
     )
-    if last.is_end:
-        return latest_state
-    is_stale = at - last.at > STALE_SECONDS
-    return replace(latest_state, at=at if is_stale else last.at)
+    return as_sent_at(replace(latest_state, at=last.at), at)
+
+
+def as_sent_at(notification: Notification, at: float) -> Notification:
+    """Return a notification as it reads if it is sent at ``at``, which may be long after it was planned."""
+    if notification.is_end or at - notification.at <= STALE_SECONDS:
+        return notification
+    # The outage's duration follows from the new date. Its downtime since then is not known here, and is left out.
+    parts = tuple(
+        part if part.state == "recovered" else replace(part, downtime_seconds=None)
+        for part in notification.incident.affected
+    )
+    return replace(notification, at=at, incident=replace(notification.incident, affected=parts))
 
 
 def _still_ended(backlog: Sequence[Notification]) -> tuple[PagerEntry, ...]:

@@ -127,7 +127,7 @@ def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Pa
     """Return whether ``page`` has been acknowledged, or may have been without fivenines knowing."""
     if page.alert.is_acknowledged:
         return True
-    # A pager, such as PagerDuty, does not report acknowledgements back. If an alert is routed there long after it
+    # A pager reports its acknowledgements late, or not at all. If an alert is routed there long after it
     # fired, as after a configuration reload, somebody may have acknowledged the page in the meantime.
     is_pager = context.destination in context.routes.pagers
     is_routed_here = context.routings.get(alert.service) == BY_ROUTE
@@ -243,11 +243,14 @@ def _is_reminder_due(context: PlanningContext, alert: AlertStatus, told: Reporte
     interval = context.inventory.remind_seconds_of(incident.service_of(alert))
     if not interval or incident.is_test or not told.awaits_acknowledgement:
         return False
-    if context.now - max(told.at, told.reminded_at) < interval:
+    due_at = max(told.at, told.reminded_at) + interval
+    if context.now < due_at:
         return False
     # An alert stays open for a while after its service works again, to see whether the recovery lasts. No reminder is
     # sent during that time.
-    return context.is_failing(incident, alert.service)
+    if not context.is_failing(incident, alert.service):
+        return False
+    return not context.hold_back(context.tracked, alert.service, due_at)
 
 
 def _is_after_hours(context: PlanningContext, service: str) -> bool:

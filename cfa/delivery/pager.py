@@ -15,7 +15,7 @@ from types import MappingProxyType
 from cfa.delivery.comparison import Steps, services_still_open
 from cfa.delivery.record import Record
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.notification import ACKNOWLEDGED, REMINDER, TICKET_SUFFIX, NotificationKind
+from cfa.incidents.notification import ACKNOWLEDGED, REMINDER, NotificationKind, of_pages
 from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 
 
@@ -100,8 +100,7 @@ def pager_action(
         signal = _signal_of_update(reason, [alerts[service] for service in still_open])
     else:
         signal = _signal_of_page(record, steps, alerts)
-    has_open_page = any(suffix != TICKET_SUFFIX for suffix in record.held)
-    state = PageState.OPEN if has_open_page else PageState.CLOSED
+    state = PageState.OPEN if of_pages(record.held) else PageState.CLOSED
     return ACTIONS[state, signal]
 
 

@@ -8,7 +8,6 @@ For example, shop and blog share the first page. The shop then gets worse, which
 the shop. When the shop recovers, the second key is resolved. The first stays open for the blog.
 """
 
-from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -17,7 +16,15 @@ from cfa.delivery.pager import PagerAction
 from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import TICKET_SUFFIX, PagerEntry, PagerEvent, Reported, page_number, page_suffix
+from cfa.incidents.notification import (
+    TICKET_SUFFIX,
+    PagerEntry,
+    PagerEvent,
+    Reported,
+    of_pages,
+    page_number,
+    page_suffix,
+)
 from cfa.messages.labels import CAUSE_LABEL, page_labels
 from cfa.messages.narrowing import narrowed
 
@@ -49,7 +56,7 @@ def change_in_pager(
         held.append(TICKET_SUFFIX)
 
     keys = _keys_before(context, steps)
-    open_pages = _of_pages(held)
+    open_pages = of_pages(held)
     if open_pages and _shows_services(context, action, shown):
         _add_to_page(context, keys, steps, open_pages[-1], action)
     closed = _keys_to_close(held, keys)
@@ -65,13 +72,10 @@ def change_in_pager(
     if action is PagerAction.LEAVE_TRACE:
         ended = [PagerEntry(WHOLE_INCIDENT, TICKET_SUFFIX, labels)]
     else:
-        remaining = [each.labels for own in entries.values() for each in own]
-        ended = [each for each in record.open_entries if each.labels and each.labels not in remaining]
+        remaining = {frozenset(each.labels.items()) for own in entries.values() for each in own}
+        labelled = [each for each in record.open_entries if each.labels]
+        ended = [each for each in labelled if frozenset(each.labels.items()) not in remaining]
     return PagerChange(tuple(events), tuple(held), latest_page, entries, tuple(ended))
-
-
-def _of_pages(suffixes: Sequence[str]) -> list[str]:
-    return [suffix for suffix in suffixes if suffix != TICKET_SUFFIX]
 
 
 # --- Which keys hold a service ---
@@ -80,7 +84,7 @@ def _of_pages(suffixes: Sequence[str]) -> list[str]:
 def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
     """Return the keys of the services that stay open, without the page that this message may add them to."""
     record = context.record
-    latest_key = _of_pages(record.held)[-1:]
+    latest_key = of_pages(record.held)[-1:]
     keys = {}
     for service in services_still_open(steps):
         before = record.open_alert(service)
@@ -89,7 +93,7 @@ def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
         if told and told.stage == "ticket" and not suffixes:
             suffixes = [TICKET_SUFFIX]
         # A service that a page has named while it was pending shares that page without a message, and so has no entry.
-        has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not _of_pages(suffixes)
+        has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not of_pages(suffixes)
         if has_joined_silently:
             suffixes += latest_key
         keys[service] = suffixes
@@ -112,7 +116,7 @@ def _add_to_page(context: PlanningContext, keys: Keys, steps: Steps, suffix: str
         if told is None or told.stage == "ticket" or is_muted or suffix in suffixes:
             continue
         before = context.record.open_alert(service)
-        if before is None or not _of_pages(suffixes):
+        if before is None or not of_pages(suffixes):
             suffixes.append(suffix)
         elif _is_no_longer_follower(before, told):
             # The shop has outlasted the database. The database's key need no longer wait for it.
@@ -132,7 +136,7 @@ def _keys_to_close(held: list[str], keys: Keys) -> list[str]:
     if not keys:
         return held
     in_use = {suffix for suffixes in keys.values() for suffix in suffixes}
-    return [suffix for suffix in _of_pages(held) if suffix not in in_use]
+    return [suffix for suffix in of_pages(held) if suffix not in in_use]
 
 
 # --- Events and entries ---
@@ -140,7 +144,7 @@ def _keys_to_close(held: list[str], keys: Keys) -> list[str]:
 
 def _events(action: PagerAction, held: list[str], keys: Keys, steps: Steps, shown: Incident) -> list[PagerEvent]:
     """Return the events that carry out an action. ``held`` has the keys that stay open."""
-    open_pages = _of_pages(held)
+    open_pages = of_pages(held)
     match action:
         case PagerAction.OPEN_TICKET:
             return [PagerEvent("trigger", TICKET_SUFFIX)]

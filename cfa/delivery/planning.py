@@ -18,7 +18,7 @@ from dataclasses import replace
 import msgspec
 
 from cfa.delivery import older_releases
-from cfa.delivery.comparison import AlertFacts, Routing, Steps, compare, services_still_open
+from cfa.delivery.comparison import Routing, Steps, compare, services_still_open
 from cfa.delivery.facts import MERGE_SECONDS, gather_facts
 from cfa.delivery.owed import current_routings, routed_alerts
 from cfa.delivery.packing import choose_heading, pack
@@ -174,19 +174,7 @@ class Planner:
 
     def _steps(self, context: PlanningContext) -> Steps:
         self._match_record_to_alerts(context.record, context.tracked)
-        return {
-            service: compare(self._without_held_reminder(context.tracked, facts), context.now)
-            for service, facts in gather_facts(context).items()
-        }
-
-    def _without_held_reminder(self, tracked: TrackedIncident, facts: AlertFacts) -> AlertFacts:
-        if facts.told is None or not facts.is_reminder_due:
-            return facts
-        interval = self._inventory.remind_seconds_of(tracked.incident.service_of(facts.alert)) or 0.0
-        due_at = max(facts.told.at, facts.told.reminded_at) + interval
-        if self._hold_back(tracked, facts.alert.service, due_at):
-            return replace(facts, is_reminder_due=False)
-        return facts
+        return {service: compare(facts, context.now) for service, facts in gather_facts(context).items()}
 
     def _hold_back(self, tracked: TrackedIncident, service: str, due_at: float) -> bool:
         # Every function is called, so that the pagers are asked at the same time and their waits do not add up.
@@ -226,6 +214,7 @@ class Planner:
             now=now,
             all_incidents=self.tracked,
             is_failing=self.is_failing,
+            hold_back=self._hold_back,
             routes=self.routes,
             inventory=self._inventory,
             region=self._region,
@@ -295,7 +284,13 @@ def _awaits_other_recoveries(context: PlanningContext, steps: Steps) -> bool:
             has_waited_enough = abs(context.at - ended_at) >= MERGE_SECONDS  # abs(), as the clock may be set back
             if has_waited_enough:
                 return False
-    return all(_ends_soon(context, service) for service in still_open)
+
+    # Even if other services stay down, those that recover within a few seconds share an update.
+    last = context.record.last
+    was_just_updated = (
+        last is not None and last.reason == CHANGED and context.now - context.record.sent_at < MERGE_SECONDS
+    )
+    return was_just_updated or all(_ends_soon(context, service) for service in still_open)
 
 
 def _ends_soon(context: PlanningContext, service: str) -> bool:

@@ -72,6 +72,7 @@ class PlanningContext:
 
     all_incidents: Mapping[str, TrackedIncident]
     is_failing: IsFailing
+    hold_back: HoldBack
     routes: Routes
     inventory: Inventory
     region: str

@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
+from cfa.delivery.catching_up import as_sent_at
 from cfa.delivery.destinations.port import BatchingDestination, DeliveryFailed, DestinationClient
 from cfa.delivery.outbox_state import OutboxState, WaitingTimes
 from cfa.delivery.pacing import MAX_POLL_SECONDS, Batch, Pacer, retry_at
@@ -288,7 +289,8 @@ class DestinationWorker:
         could make the alert fire again.
         """
         since = self._outbox.clock() - RESEND_RESOLVED_SECONDS
-        current = await self._store.run(self._store.last_delivered, self._destination.name, since)
+        delivered = await self._store.run(self._store.last_delivered, self._destination.name, since)
+        current = [as_sent_at(notification, at) for at, notification in delivered]
         current_ids = {notification.incident.id for notification in current}
         self._last_sent_at = {name: at for name, at in self._last_sent_at.items() if name in current_ids}
         for notification in current:

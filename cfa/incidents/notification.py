@@ -7,6 +7,7 @@ which fivenines opens, updates and resolves by a *key*: the incident's id follow
 This module only defines the records. :mod:`cfa.delivery` fills them in and reads them.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
@@ -72,6 +73,11 @@ def page_suffix(number: int) -> str:
 def page_number(suffix: str) -> int:
     """Return the number of the page whose key has this suffix."""
     return 1 if suffix == FIRST_PAGE_SUFFIX else int(suffix.removeprefix(_LATER_PAGE_PREFIX))
+
+
+def of_pages(suffixes: Iterable[str]) -> list[str]:
+    """Return the suffixes that belong to pages, and not to the ticket."""
+    return [suffix for suffix in suffixes if suffix != TICKET_SUFFIX]
 
 
 class PagerEntry(msgspec.Struct, frozen=True):

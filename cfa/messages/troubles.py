@@ -95,8 +95,8 @@ WORDING = {
     TroubleKind.DESTINATION_UNUSABLE: Wording(
         "destination of fivenines",
         "fivenines cannot use a destination",
-        "Pages for it would wait until it is repaired.",
-        "supply or correct its file; `fivenines config check --ask` then sends a test page",
+        "Until it is repaired, its pages may wait, or acknowledgements made there go unseen.",
+        "supply or correct its file or key; `fivenines config check --ask` then tests it",
         "usable again",
     ),
     TroubleKind.DATA_DAMAGED: Wording(

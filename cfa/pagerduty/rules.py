@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from cfa.delivery.tracked import TrackedIncident
 from cfa.incidents.alert_status import AlertStatus
-from cfa.incidents.notification import TICKET_SUFFIX, Notification, Reported, page_number
+from cfa.incidents.notification import TICKET_SUFFIX, Notification, Reported, of_pages, page_number
 from cfa.people.links import covered_alerts
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.flapping import STAYS_DOWN
@@ -39,7 +39,7 @@ def pages_to_ask_about(tracked: TrackedIncident, destination: str, service: str)
     told = record.open_alert(service)
     if told is None or told.stage == "ticket":
         return []
-    open_suffixes = [suffix for suffix in record.held if suffix != TICKET_SUFFIX]
+    open_suffixes = of_pages(record.held)
     own_numbers = [page_number(entry.suffix) for entry in told.entries if entry.suffix != TICKET_SUFFIX]
     if own_numbers:
         suffixes = [suffix for suffix in open_suffixes if page_number(suffix) >= max(own_numbers)]

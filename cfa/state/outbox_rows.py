@@ -147,21 +147,23 @@ class OutboxRows:
             ).fetchall()
         )
 
-    def last_delivered(self, destination: str, since: float) -> list[Notification]:
+    def last_delivered(self, destination: str, since: float) -> list[tuple[float, Notification]]:
         """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``.
 
-        One is left out if its address has since been notified under another name, as after a reload.
+        Each comes after the time of its delivery. One is left out if its address has since been notified under another
+        name, as after a reload.
         """
         rows = self._db.execute(
-            "SELECT told.body, MAX(number), i.closed_at FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
+            "SELECT told.body, MAX(number), i.closed_at, delivered_at "
+            "FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
             "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
             "AND delivered_at IS NOT NULL GROUP BY told.incident",
             (since, destination),
         )
         latest = [(decode_notification(body), *others) for body, *others in rows]
         return [
-            each
-            for each, number, closed_at in latest
+            (delivered_at, each)
+            for each, number, closed_at, delivered_at in latest
             if (each.at >= since if each.is_end else closed_at is None) and not self._is_superseded(each, number)
         ]
 

@@ -173,7 +173,8 @@ class AffectedService:
     ``returns`` is set if this failure came back under the flapping rule, and ``end_reason`` once it has ended.
     ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
     ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
-    of the current episode, planned work included; it is None for a location's ticket, and in older records.
+    of the current episode, planned work included; it is None for a location's ticket, in a delayed notification, and in
+    older records.
 
     ``unwatched_seconds`` is the time in its latest outage for which there are no results, and which is no downtime.
     ``blip_seconds`` is the downtime of earlier blips, if they made it page before its ``page_after`` was over.

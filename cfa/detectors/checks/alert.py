@@ -241,6 +241,11 @@ class Alert(msgspec.Struct, kw_only=True):
         """True if it has met the rule for partial failures at some time."""
         return self.partial_at != NEVER
 
+    @property
+    def first_began_at(self) -> float:
+        """The start of its service's first alert in the incident."""
+        return min([self.started_at, *(start for start, _ in self.earlier)])
+
     def began_in(self, cut_off: CutOff) -> bool:
         """Return whether the alert began with failures that mean nothing, because fivenines itself was offline.
 

@@ -1,5 +1,6 @@
 """Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
 
+from math import floor
 from typing import NamedTuple
 
 from cfa.detectors.checks import extent
@@ -28,8 +29,7 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
         healthy = monitor.results.still_healthy(alert.targets, alert.started_at, now)
         worsening = extent.latest_worsening(monitor, alert, now)
 
-    first_began_at = min([alert.started_at, *(start for start, _ in alert.earlier)])
-    watched = recorder.watched.of_service(alert.service, since=first_began_at - 1.0)  # downtime is in whole seconds
+    watched = recorder.watched.of_service(alert.service, since=floor(alert.first_began_at))
     return AlertFigures(
         healthy=healthy,
         worsening=worsening,

@@ -4,7 +4,8 @@ An alert is one problem of one service. :mod:`cfa.detectors.checks.groups` puts 
 incident, and keeps its state in these types.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from dataclasses import replace
 from typing import NamedTuple
 
 import msgspec
@@ -47,6 +48,13 @@ class Group(msgspec.Struct):
         open_alerts = members.setdefault(self.incident.id, [])
         open_alerts.extend(alerts)
         return open_alerts
+
+    def leave_out_blips_of(self, services: Collection[str]) -> None:
+        """Take these services' ended alerts out of the incident unless they have fired, and date it by the others."""
+        kept = [alert for alert in self.ended if alert.has_fired or alert.service not in services]
+        if kept and len(kept) < len(self.ended):
+            self.incident = replace(self.incident, first_failure_at=min(alert.first_began_at for alert in kept))
+        self.ended = kept
 
 
 class Resolution(NamedTuple):

@@ -89,7 +89,7 @@ class IncidentGroups:
             if name not in members:
                 # The incident has no open alerts, so it is about to close. Leave out any service that never fired in it
                 # and is failing again, or the closing message would call that service recovered.
-                group.ended = [old for old in group.ended if old.has_fired or old.service not in down]
+                group.leave_out_blips_of(down)
             events += run(f"incident {name}", self._follow, group, members.get(name, []), at)
 
         unassigned = [alert for alert in alerts if alert.incident_id is None]

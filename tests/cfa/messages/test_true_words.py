@@ -130,3 +130,12 @@ def test_a_chronic_page_gives_the_true_share_and_covers_it_until_it_grows():
     assert (page.incident.evidence.failures, page.incident.evidence.attempts) == (8, 71)  # seconds 0 to 70
     story.run(400, lambda probe: probe.second % 2 == 0)
     assert story.news()[-1][:2] == ("trigger", "partial_failure")
+
+
+def test_services_that_recover_seconds_apart_share_an_update():
+    up_from = {"api": 60, "blog": 61, "shop": 62, "wiki": 63, "db": 999}
+    story = Story({name: {} for name in up_from})
+    story.run(100, lambda probe: probe.second < up_from[probe.service])
+    _page, first, second = map(story.text, story.to())
+    assert "api is back." in first
+    assert "blog, shop and wiki are back." in second
