@@ -13,8 +13,7 @@ from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.incidents.silence import Mute
 from cfa.messages.message import MessageContext
 from tests.cfa.delivery.destinations.real_alertmanager import alertmanager
-from tests.cfa.detectors.checks.story import Story, down
-from tests.cfa.detectors.checks.test_worse import AddressStory
+from tests.cfa.detectors.checks.story import AddressStory, Story, down
 from tests.cfa.shell_world import Receiver, eventually, serving
 from tests.cfa.world import START
 

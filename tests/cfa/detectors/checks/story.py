@@ -213,6 +213,34 @@ class Story:
         return f"{message.first_line}\n{message.body}"
 
 
+class AddressStory(Story):
+    """Each address of a service is probed every second. ``failing`` has the numbers of those that fail."""
+
+    def __init__(self, count, notify=(), **others):
+        self.addresses = [f"10.0.0.{number + 1}:80" for number in range(count)]
+        self.failing = set()
+        super().__init__(
+            {"db": {"checks": [{"url": "http://db.example/", "addresses": self.addresses}]}, **others}, notify=notify
+        )
+
+    def readings(self, second, location, rule, phase=0):
+        """Return the results of the other services, and one for each address of db."""
+        readings = super().readings(second, location, lambda probe: None if probe.service == "db" else rule(probe))
+        for number, address in enumerate(self.addresses):
+            self.address_of = lambda _, address=address: address
+            fails = number in self.failing
+            readings += super().readings(
+                second, location, lambda probe, fails=fails: fails if probe.service == "db" else None
+            )
+        self.address_of = lambda _: None
+        return readings
+
+    def fail(self, seconds, addresses, rule=lambda _: False):
+        """Let time pass while the addresses with these numbers fail."""
+        self.failing = set(addresses)
+        self.run(seconds, rule)
+
+
 def down(*services: str) -> Rule:
     """Return the rule that these services fail."""
     return lambda probe: probe.service in services
