@@ -42,10 +42,10 @@ _OF_INCIDENT = {
 
 _OF_SERVICES = {
     WORSE: _Wording("worse", "{names} {has} got worse since the last page."),
-    OUTLASTED: _Wording("still failing", "{names} {is} still failing, which the needed service no longer explains."),
+    OUTLASTED: _Wording("still failing", "{names} {is} still failing, which {needed} no longer explains."),
     RETURNED: _Wording("failing again", "{names} {is} failing again."),
     JOINED: _Wording("more services fail", "{names} {is} failing too."),
-    FOLLOWS: _Wording("more services fail", "{names} {is} failing too, with a needed service."),
+    FOLLOWS: _Wording("more services fail", "{names} {is} failing too, with {needed}."),
     _RECOVERED: _Wording("partly over", "{names} {is} back."),
     _CLOSED: _Wording("partly closed", "{names} {has} been closed without a confirmed recovery."),
     CHANGED: _Wording("failures changed", "The failing checks or addresses of {names} have changed."),
@@ -79,7 +79,7 @@ def _services_by_kind(situation: Situation, changes: Sequence[Change]) -> dict[s
             continue
         kind = _kind_of(change, parts[change.service])
         # A message about a single service need not say which one has changed.
-        is_obvious = len(parts) == 1 and kind in (WORSE, OUTLASTED, RETURNED, FOLLOWS)
+        is_obvious = len(parts) == 1 and kind in (WORSE, RETURNED, FOLLOWS)
         if kind in _OF_SERVICES and not is_obvious:
             services_by_kind.setdefault(kind, []).append(change.service)
     return services_by_kind
@@ -94,4 +94,13 @@ def _kind_of(change: Change, part: AffectedService) -> str:
 def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
     verbs = {"is": "is", "has": "has"} if len(services) == 1 else {"is": "are", "has": "have"}
     tag, template = _OF_SERVICES[kind]
-    return _Wording(tag, template.format(names=situation.names(services), **verbs))
+    sentence = template.format(names=situation.names(services), needed=_needed_by(situation, services), **verbs)
+    return _Wording(tag, sentence)
+
+
+def _needed_by(situation: Situation, services: Sequence[str]) -> str:
+    """Name the service that these need, if only one can be meant."""
+    needed = {name for service in services for name in situation.inventory.dependencies_of(service)}
+    mentioned = needed & {*situation.incident.services, *situation.incident.related}
+    candidates = sorted(mentioned or needed)
+    return situation.names(candidates) if len(candidates) == 1 else "a needed service"

@@ -1,6 +1,6 @@
 """Say what an incident has cost: downtime for checks, and a part of the error budget for a store (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
@@ -14,13 +14,15 @@ def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]
     incident, services = situation.incident, situation.inventory.services
     label = "Cost so far" if incident.state == "open" else "Cost"
     has_checks = any(services[name].checks for name in description.services if name in services)
-    if any(part.downtime_seconds for part in incident.affected):
-        yield Fact(label, _downtime(situation))
+    still_failing = [part for part in incident.affected if part.state != "recovered"]
+    parts = still_failing or incident.affected
+    if any(part.downtime_seconds for part in parts):
+        yield Fact(label, _downtime(situation, parts))
     elif description.spends_budget and incident.evidence.budget_burned and not has_checks:
         yield Fact(label, f"{budget_percent(incident.evidence.budget_burned)} of the 30-day error budget")
 
 
-def _downtime(situation: Situation) -> str:
+def _downtime(situation: Situation, parts: Sequence[AffectedService]) -> str:
     """Compare downtime with the objective's allowance, for the service that has lost most of its own."""
     incident = situation.incident
 
@@ -28,7 +30,7 @@ def _downtime(situation: Situation) -> str:
         service = situation.inventory.services.get(part.service)
         return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
 
-    worst = max(incident.affected, key=lambda part: (part.downtime_seconds or 0.0) / (allowed(part) or BUDGET_SECONDS))
+    worst = max(parts, key=lambda part: (part.downtime_seconds or 0.0) / (allowed(part) or BUDGET_SECONDS))
     seconds = min(worst.downtime_seconds or 0.0, situation.at - (worst.since or 0.0))  # its start is rounded
     text = f"down {duration(seconds) if seconds >= 1 else 'under 1 s'}"
     if any("maintenance" in entry.reason for entry in incident.timeline):  # which may be excluded from the budget

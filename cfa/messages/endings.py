@@ -82,9 +82,13 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
         seconds = max(0.0, ended_at - latest_at)
         lead = f"It was last down from {situation.time(latest_at)} to {ended}. The first failure was at {began}."
     elif down_at := went_down_at(incident.affected):
+        seconds = max(0.0, ended_at - down_at)
         lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
     else:
         lead = f"It lasted from {began} to {ended}."
+    # This all-clear comes ten minutes after the recovery, which would otherwise look like a delay.
+    if any(part.returns for part in incident.affected):
+        lead += " It had failed repeatedly, so its recovery was watched first."
 
     lasted = duration(seconds)
     # The service may have recovered at any time while fivenines was stopped.

@@ -1,6 +1,5 @@
 """Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
 
-from math import floor
 from typing import NamedTuple
 
 from cfa.detectors.checks import extent
@@ -8,7 +7,7 @@ from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.record import UptimeRecorder
 from cfa.detectors.checks.results import StillHealthy
-from cfa.statistics.spans import Span, clip, length, worst_of
+from cfa.statistics.spans import clip, length, worst_of
 from fivenines_core.wire.incident import Worsening
 
 
@@ -29,26 +28,27 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
         healthy = monitor.results.still_healthy(alert.targets, alert.started_at, now)
         worsening = extent.latest_worsening(monitor, alert, now)
 
-    watched = recorder.watched.of_service(alert.service, since=floor(alert.first_began_at))
     return AlertFigures(
         healthy=healthy,
         worsening=worsening,
-        downtime_seconds=_downtime_seconds(alert, recorder, watched, now),
-        unwatched_seconds=_unwatched_seconds(alert, watched, now),
+        downtime_seconds=_downtime_seconds(alert, recorder, now),
+        unwatched_seconds=_unwatched_seconds(alert, recorder, now),
     )
 
 
-def _downtime_seconds(alert: Alert, recorder: UptimeRecorder, watched: list[Span], now: float) -> float:
+def _downtime_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
     """Return the watched downtime of an alert, and of its service's earlier alerts in the same incident."""
     stretches = list(alert.stretches(now))
     for start, _ in alert.earlier:
         stretches += recorder.stretches_of(alert.service, started_at=start)
+    watched = recorder.watched.of_service(alert.service, since=min((each.start for each in stretches), default=now))
     return sum(part.share * length(clip(watched, part.start, part.end)) for _, part in worst_of(stretches))
 
 
-def _unwatched_seconds(alert: Alert, watched: list[Span], now: float) -> float:
+def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
     """Return for how much of an alert's latest outage there are no results, in whole seconds."""
     start = alert.returns.since if alert.returns else alert.started_at
     end = alert.ended_at or alert.recovered_at or now
+    watched = recorder.watched.of_service(alert.service, since=start)
     unwatched = end - start - length(clip(watched, start, end))
     return float(max(0, int(unwatched)))

@@ -35,11 +35,16 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
 
 def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:
     """Return the check that went down everywhere last, unless it may have been so from the start of the outage."""
-    if alert.ended_at is not None:
+    can_spread = len(list(monitor.results.targets())) > 1
+    if alert.ended_at is not None or not can_spread:
         return None
-    lasting = [failure for failure in total_failures(monitor, alert, now) if failure.has_lasted]
     began_at = alert.unbroken_since or alert.started_at
-    later = [each for each in lasting if each.worked_at > began_at or each.since > began_at + CATCHING_UP_SECONDS]
+    first_page_at = began_at + monitor.votes.page_after(now)
+    later = []
+    for failure in total_failures(monitor, alert, now):
+        was_merely_probed_later = failure.worked_at <= began_at and failure.since <= began_at + CATCHING_UP_SECONDS
+        if failure.since > first_page_at and not was_merely_probed_later:
+            later.append(failure)
     if not later:
         return None
     latest = max(later, key=lambda failure: failure.since)

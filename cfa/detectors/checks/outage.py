@@ -84,6 +84,9 @@ class OutageRule(msgspec.Struct, array_like=True):
         if self.alert is None:
             self.alert = votes.new_alert("outage", max(start, target.down_from))
         alert = self.alert
+        # Of two checks that hang, the one that began first may be confirmed second.
+        if alert.incident_id is None and start >= votes.history.recorded_until:
+            alert.started_at = min(alert.started_at, start)
         votes.add_target(alert, key)
         alert.signal(Signal.DOWN)
         alert.record_failing(start, end)
@@ -266,7 +269,7 @@ def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> None:
     if was_short:
         next_page_after, _ = page_after(votes.service, had_short_outage=True)
         if next_page_after != votes.page_after(now):
-            outage.note = f"this outage was short, so the next one pages only after {next_page_after:g} s"
+            outage.note = f"this outage was short, so the wait for a page will rise to {next_page_after:g} s"
 
 
 def _is_long(votes: ServiceVotes, run: Span, now: float) -> bool:

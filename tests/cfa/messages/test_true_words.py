@@ -115,7 +115,7 @@ def test_each_update_says_first_what_has_changed():
     story.act("acknowledge", story.sent[0].incident.id)
     story.run(60, down("db"))
     follows, acknowledged, recovered = map(story.text, story.to()[1:])
-    assert "(more services fail)\nshop is failing too, with a needed service." in follows
+    assert "(more services fail)\nshop is failing too, with db." in follows
     assert "shop  HTTP 500 on GET /, since 16:01:00 UTC" in follows
     assert "(acknowledged)\nAcknowledged by ada." in acknowledged
     assert "(partly over)\nshop is back." in recovered
