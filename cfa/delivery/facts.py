@@ -22,7 +22,9 @@ from cfa.delivery.tracked import PlanningContext
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.needed_tables import services_of
 from cfa.incidents.notification import Reported
+from cfa.incidents.worsening import CATCHING_UP_SECONDS
 from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
 MERGE_SECONDS = 10.0
@@ -175,6 +177,13 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
     if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
         return False
 
+    # The database's page has gone to another team, and this one has the shop's. The blog needs the same database, and
+    # may have been down by then if it is probed less often.
+    needed_by_paged = context.inventory.dependencies_of(page.alert.service)
+    has_same_cause = any(cause.service in needed_by_paged for cause in alert.causes)
+    if has_same_cause and not _has_page_for_cause(context, alert):
+        return began_at - _seconds_unseen(context, part) <= paged_at
+
     # A flapping service, or one that needs another, can join an incident at any time, so its start must be checked.
     needs_member = not tracked.alerts.keys().isdisjoint(context.inventory.dependencies_of(alert.service))
     if part.returns or alert.causes or needs_member:
@@ -182,6 +191,14 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
 
     # An ordinary failure is grouped into an incident only if it may have begun before the page.
     return True
+
+
+def _seconds_unseen(context: PlanningContext, part: AffectedService) -> float:
+    """Return for how long a service may have been down before the first of its probes failed."""
+    service = context.inventory.services.get(part.service)
+    checks = service.checks if service else {}
+    interval = min((checks[name].interval_seconds for name in part.checks if name in checks), default=0.0)
+    return min(interval, CATCHING_UP_SECONDS)
 
 
 def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cfa.detectors.checks.story import AddressStory, Story, down
+from tests.cfa.detectors.checks.story import AddressStory, Story, down, team
 
 PAGER = {"pagerduty": {"routing_key": "a" * 32}}
 THREE_CHECKS = {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("sitemap", "cart", "pay")]}
@@ -202,3 +202,17 @@ def test_a_pending_follower_pages_if_its_cause_narrows_before_it_fires():
     story.fail(10, [0, 1, 2], down("blog", "shop"))
     story.fail(60, [0], down("shop"))
     assert pages(story) == [("down", 3), ("down", 90)]
+
+
+def test_another_team_gets_one_page_for_the_dependants_that_may_have_been_down_by_then():
+    apps = {name: {"needs": "db", "every": "60s", "team": "apps"} for name in ("blog", "wiki")}
+    apps["shop"] = {"needs": "db", "team": "apps"}
+    story = Story({"db": team("platform"), **apps}, teams={"apps": team("apps")})
+    story.phases = {"blog": 30, "wiki": 30}
+    story.run(60, down("db", "shop", "blog"))
+    story.run(120, down("db", "shop", "blog", "wiki"))
+    assert story.news("team-apps-webhook") == [
+        ("trigger", "down", 3),
+        ("update", "joined", 90),
+        ("trigger", "down", 150),
+    ]
