@@ -240,7 +240,12 @@ class Api:
         engine = self._engine
         if not engine.is_receiving:
             return f"not fed: {engine.feed_error or 'the collector has nothing new'}"
-        if len(engine.responding_cells) < engine.config.matrix_cells:
+        # A check that lacks a file never answers. It gets a ticket, and must not keep a load balancer away.
+        locations = engine.evaluator.fleet.locations
+        can_all_answer = not any(
+            each.unusable for name, each in locations.items() if name not in engine.config.inventory.joined
+        )
+        if can_all_answer and len(engine.responding_cells) < engine.config.matrix_cells:
             return f"{len(engine.responding_cells)} of {engine.config.matrix_cells} cells have answered"
         return None
 

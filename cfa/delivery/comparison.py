@@ -24,6 +24,7 @@ from cfa.incidents.alert_status import OUTLASTED, WORSE, AlertStatus
 from cfa.incidents.notification import (
     ACKNOWLEDGED,
     CAUSE_ACKNOWLEDGED,
+    CAUSE_RECOVERED,
     CHANGED,
     FOLLOWS,
     JOINED,
@@ -85,6 +86,8 @@ class AlertFacts:
     """True if the destination has an open page for one of the alert's causes."""
     cause_acknowledged_by: str
     """Who has acknowledged the incident's cause. Empty if nobody has, or if the destination has that alert itself."""
+    has_lost_cause: bool
+    """True if the latest message blamed another team's service, which has recovered while this one still fails."""
     is_reminder_due: bool
     is_after_hours: bool
     """True if the destination takes no new tickets at this time of day."""
@@ -218,6 +221,8 @@ def _follow_up(facts: AlertFacts, told: Reported) -> Step:
     # Whoever was told to start with the database should know that somebody else is at it.
     if facts.cause_acknowledged_by not in ("", told.cause_acknowledged_by):
         return Step(replace(told, cause_acknowledged_by=facts.cause_acknowledged_by), "update", CAUSE_ACKNOWLEDGED)
+    if facts.has_lost_cause:
+        return Step(told, "update", CAUSE_RECOVERED)
     if facts.failing_at != told.failing_at:
         return Step(replace(told, failing_at=facts.failing_at), "update", CHANGED)
     if facts.is_reminder_due:

@@ -89,6 +89,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         needs_own_entry=context.is_for_alertmanager,
         has_page_for_cause=has_page_for_cause,
         cause_acknowledged_by=_cause_acknowledged_by(context),
+        has_lost_cause=_has_lost_cause(context, alert),
         is_reminder_due=told is not None and _is_reminder_due(context, alert, told),
         is_after_hours=_is_after_hours(context, service),
     )
@@ -249,6 +250,18 @@ def _cause_acknowledged_by(context: PlanningContext) -> str:
     if alert is None or not alert.is_firing_unmuted:
         return ""
     return alert.acknowledged_by or ""
+
+
+def _has_lost_cause(context: PlanningContext, alert: AlertStatus) -> bool:
+    """Return whether the destination was told to start with a service that is back, and would not hear so otherwise."""
+    last = context.record.last
+    cause = last.incident.cause if last else None
+    # An alert with ``causes`` is announced again once it has outlasted them.
+    if cause is None or alert.causes or context.record.open_alert(cause):
+        return False
+    tracked = context.tracked
+    part = tracked.parts.get(cause)
+    return part is not None and part.has_recovered and context.is_failing(tracked.incident, alert.service)
 
 
 # --- Time ---

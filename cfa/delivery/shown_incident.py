@@ -129,8 +129,9 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
     recovery_states = {parts[service].has_recovered for service in ending_now if service in parts}
     shown = set()
     for service in ended:
-        has_ended_in_mute = alerts[service].muted_by and alerts[service].unmuted_at is None
-        was_muted_throughout = steps[service].told is None and has_ended_in_mute
+        # The first page after a mute may have named a service that then proved to be healthy.
+        was_named = last_message is not None and service in last_message.incident.services
+        was_muted_throughout = steps[service].told is None and alerts[service].muted_by and not was_named
         has_ended_alike = service in parts and parts[service].has_recovered in recovery_states
         if has_ended_alike and not was_muted_throughout:
             shown.add(service)

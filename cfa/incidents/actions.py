@@ -59,6 +59,8 @@ class OperatorAction:
     text: str = ""
     mute: Mute | None = None
     services: tuple[ServiceName, ...] = ()
+    worse_since: tuple[ServiceName, ...] = ()
+    """For an acknowledgement that is read from a pager: the services that have got worse since it was given."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -44,6 +44,8 @@ ACKNOWLEDGED = "acknowledged"
 """The reason of an update that says who has taken an alert."""
 CAUSE_ACKNOWLEDGED = "cause_acknowledged"
 """The reason of an update that says who has taken the alert of a needed service that is not the destination's own."""
+CAUSE_RECOVERED = "cause_recovered"
+"""The reason of an update that says that such a needed service is back, while the destination's own still fails."""
 CHANGED = "changed"
 """The reason of an update that says that other checks of a service fail, or that it has recovered."""
 

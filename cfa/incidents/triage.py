@@ -193,6 +193,7 @@ class Triage:
             event, reason = ANNOTATIONS[action.kind]
             return [triaged.record(event, at, reason, action.by, note)]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
+            triaged.take_back_worsenings(action.worse_since)
             return [triaged.acknowledge(at, action.by, note, action.services)]
         if action.kind == "resolve":
             triaged.record_manual_close(at, action.by, note)

@@ -17,6 +17,7 @@ from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowl
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.older_releases import status_of_whole_incident
 from cfa.incidents.timeline import with_entry
+from cfa.incidents.worsening import without_worsening
 from fivenines_core.wire.incident import AffectedService, EventName, TimelineEntry
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -110,6 +111,10 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         named = () if covered == firing else covered
         return self.record("acknowledged", at, "acknowledged", by, note, services=named)
 
+    def take_back_worsenings(self, services: Sequence[str]) -> None:
+        """Make it news again that these services have got worse, because whoever has taken them did not know."""
+        self.alerts = [without_worsening(alert) if alert.service in services else alert for alert in self.alerts]
+
     def record_manual_close(self, at: float, by: str, note: str | None) -> None:
         """Record who resolves the incident by hand, to show in the timeline's closing entry."""
         self.manual_closes.append(ManualClose(at=at, by=by, note=note))
@@ -162,6 +167,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         timeline = [self._annotated(entry) for entry in incident.timeline] + self.entries
         return replace(
             incident,
+            cause=self._current_cause(incident),
             related=self._related_services(incident),
             affected=self._parts_with_acknowledgements(incident),
             alerts=tuple(self.alerts),
@@ -179,6 +185,13 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             return None
         # An incident that has ended or is muted still shows who had taken it.
         return last_acknowledged(firing or self.alerts)
+
+    def _current_cause(self, incident: Incident) -> str | None:
+        """Return the incident's cause, unless it no longer explains any of the services that still fail with it."""
+        followers = [alert for alert in self.alerts if alert.phase != "ended" and alert.service != incident.cause]
+        if followers and all(alert.has_outlasted_causes for alert in followers):
+            return None
+        return incident.cause
 
     def _related_services(self, incident: Incident) -> tuple[str, ...]:
         """Return the incident's related services, and add the causes that are still failing in other incidents.

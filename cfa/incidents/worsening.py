@@ -51,6 +51,12 @@ def follow_failures(alert: AlertStatus, failures: Sequence[TotalFailure], at: fl
     return alert.with_change(WORSE) if worse else alert
 
 
+def without_worsening(alert: AlertStatus) -> AlertStatus:
+    """Return an alert as it was before the update about its ``worse_checks``, which its next review will find again."""
+    known = tuple(each for each in alert.known_failures or () if each.check not in alert.worse_checks)
+    return replace(alert, known_failures=known, worse_checks=())
+
+
 def _still_known(known: Sequence[KnownFailure], down_checks: set[str], at: float) -> list[KnownFailure]:
     """Return the known failures with the time at which each has ended, without those that ended long ago."""
     kept = []

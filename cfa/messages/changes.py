@@ -4,7 +4,16 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from cfa.incidents.alert_status import OUTLASTED, RESTORED, WORSE
-from cfa.incidents.notification import ACKNOWLEDGED, CAUSE_ACKNOWLEDGED, CHANGED, FOLLOWS, JOINED, REMINDER, Change
+from cfa.incidents.notification import (
+    ACKNOWLEDGED,
+    CAUSE_ACKNOWLEDGED,
+    CAUSE_RECOVERED,
+    CHANGED,
+    FOLLOWS,
+    JOINED,
+    REMINDER,
+    Change,
+)
 from cfa.messages.description import Situation
 from fivenines_core.wire.flapping import RETURNED
 from fivenines_core.wire.incident import AffectedService
@@ -46,6 +55,7 @@ _OF_SERVICES = {
     RETURNED: _Wording("failing again", "{names} {is} failing again."),
     JOINED: _Wording("more services fail", "{names} {is} failing too."),
     FOLLOWS: _Wording("more services fail", "{names} {is} failing too, with {needed}."),
+    CAUSE_RECOVERED: _Wording("cause recovered", "{names} {has} not recovered yet, although {needed} is back."),
     _RECOVERED: _Wording("partly over", "{names} {is} back."),
     _CLOSED: _Wording("partly closed", "{names} {has} been closed without a confirmed recovery."),
     CHANGED: _Wording("failures changed", "The failing checks or addresses of {names} have changed."),

@@ -20,7 +20,14 @@ from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.notification import Notification
 from cfa.pagerduty.client import PagerDutyClient
 from cfa.pagerduty.key_status import KeyStatus
-from cfa.pagerduty.rules import Acknowledgement, Page, covered_services, last_message_seen, pages_to_ask_about
+from cfa.pagerduty.rules import (
+    Acknowledgement,
+    Page,
+    covered_services,
+    last_message_seen,
+    pages_to_ask_about,
+    worse_since,
+)
 from cfa.pagerduty.schedule import Schedule
 from cfa.state.database import StateStore
 
@@ -140,16 +147,25 @@ class AcknowledgementReader:
 
     async def _apply(self, page: Page, seen: Notification, by: str) -> ActionResult | None:
         """Acknowledge the alerts that the reader of ``seen`` has taken. Return None if there are none."""
-        covered = self._covered_services(page, seen)
-        if not covered:
+        action = self._action(page, seen, by)
+        if action is None:
             return None
-        services = tuple(service for service in covered if service != WHOLE_INCIDENT)
-        action = OperatorAction(kind="acknowledge", by=by, subject=page.incident, services=services)
         # The engine may count a newer page while the action waits for its turn.
-        return await self._engine.act(action, is_current=lambda: self._covered_services(page, seen) == covered)
+        return await self._engine.act(action, is_current=lambda: self._action(page, seen, by) == action)
 
-    def _covered_services(self, page: Page, seen: Notification) -> list[str]:
+    def _action(self, page: Page, seen: Notification, by: str) -> OperatorAction | None:
         tracked = self._planner.tracked.get(page.incident)
         if tracked is None:
-            return []
-        return covered_services(page, seen, tracked, self._engine.config.inventory.renames)
+            return None
+        renames = self._engine.config.inventory.renames
+        covered = covered_services(page, seen, tracked, renames)
+        if not covered:
+            return None
+        worse = worse_since(seen, tracked, renames)
+        return OperatorAction(
+            kind="acknowledge",
+            by=by,
+            subject=page.incident,
+            services=tuple(service for service in covered if service != WHOLE_INCIDENT),
+            worse_since=tuple(service for service in covered if service in worse),
+        )

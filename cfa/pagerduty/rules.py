@@ -84,7 +84,7 @@ def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, r
         if awaited_its_page:
             # A page also lists the services that are about to share it: those that are still pending, and those that
             # wait for their first probe after a mute.
-            is_covered = service in listed and not alert.worse_checks
+            is_covered = service in listed
         else:
             is_covered = not _has_news(alert, known[service], tracked.failing_at(service))
         if is_covered:
@@ -92,12 +92,21 @@ def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, r
     return covered
 
 
+def worse_since(seen: Notification, tracked: TrackedIncident, renames: Renames) -> set[str]:
+    """Return the services that have got worse since the message ``seen``, and have had only an update for that.
+
+    They page as soon as the acknowledgement is applied, as they would have if it had been known in time.
+    """
+    changes_seen = {renames.name(told.service): told.changes for told in seen.told if told.is_open}
+    worse = [alert for alert in tracked.alerts.values() if alert.worse_checks]
+    return {alert.service for alert in worse if alert.changes > changes_seen.get(alert.service, 0)}
+
+
 def _has_news(alert: AlertStatus, known: Reported, failing_at: str) -> bool:
     """Return whether something has happened since ``known`` that would have ended an acknowledgement given then."""
-    has_got_worse = bool(alert.worse_checks) and alert.changes > known.changes
     # A return keeps no ``worse_checks`` until it pages, so any change in where it fails may be for the worse.
     has_return_changed = known.stage == "returned" and failing_at != known.failing_at
-    if has_got_worse or has_return_changed:
+    if has_return_changed:
         return True
     # Whoever acknowledges a return knows that it may last.
     has_only_stayed_down = alert.reason == STAYS_DOWN and alert.pages == known.pages + 1

@@ -25,10 +25,11 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
         deciding = _deciding_targets(monitor, check, now)
         if not deciding or not all(target.is_down for target in deciding):
             continue
-        since = max(target.down_from for target in deciding)
+        since = max(target.down_since for target in deciding)
+        proven_from = max(target.down_from for target in deciding)
         until = min(target.down_until for target in deciding)
         worked_at = max((vote.good_at for target in deciding for vote in target.votes.values()), default=NEVER)
-        has_lasted = until - since >= monitor.votes.page_after(now)
+        has_lasted = until - proven_from >= monitor.votes.page_after(now)
         failures.append(TotalFailure(check, since, worked_at, has_lasted))
     return failures
 
@@ -64,7 +65,7 @@ def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> f
     else:
         down = [target for target in targets if target.is_down]
         failing_targets = len(down)
-        since = max((target.down_from for target in down), default=NEVER)
+        since = max((target.down_since for target in down), default=NEVER)
     return since if targets and failing_targets >= WIDE_SHARE * len(targets) else None
 
 

@@ -40,6 +40,13 @@ class Target(msgspec.Struct, array_like=True):
     """True if so many locations reach the target that any failures must be due to the network, not to the service."""
     outvoted_until: Timestamp = NEVER
     """The latest time at which ``is_outvoted`` was known to be true. Downtime is counted from then at the earliest."""
+    went_down_at: Timestamp = NEVER
+    """The start of its latest outage. Unlike ``down_from``, it stays the same through a gap in the results."""
+
+    @property
+    def down_since(self) -> float:
+        """The start of its latest outage. A snapshot of an older release has no ``went_down_at``."""
+        return self.went_down_at or self.down_from
 
     @property
     def adds_downtime(self) -> bool:
@@ -149,6 +156,7 @@ class Target(msgspec.Struct, array_like=True):
         # stopped reporting. That must not shorten the outage that was already proven.
         if self.is_down:
             down_until = max(down_until, self.down_until)
+        self.went_down_at = min(self.down_since, start) if self.is_down else start
         self.is_down = True
         self.down_from = start
         self.down_until = down_until

@@ -1,6 +1,6 @@
 """The times and states in messages are those of the outages, and not of the alerts or incidents that outlast them."""
 
-from tests.cfa.detectors.checks.story import Story, down, team
+from tests.cfa.detectors.checks.story import AddressStory, Story, down, team
 from tests.cfa.services.board_support import rows
 from tests.cfa.world import START
 
@@ -139,3 +139,35 @@ def test_services_that_recover_seconds_apart_share_an_update():
     _page, first, second = map(story.text, story.to())
     assert "api is back." in first
     assert "blog, shop and wiki are back." in second
+
+
+def test_a_restart_does_not_change_since_when_a_service_is_down_everywhere():
+    story = AddressStory(3)
+    story.fail(60, [0])
+    story.fail(30, [0, 1, 2])
+    story.second += 60
+    story.restart()
+    story.fail(30, [0, 1, 2])
+    story.act("acknowledge", story.sent[0].incident.id)
+    assert "db has been down everywhere since 16:01:00 UTC" in story.text(story.to()[-1])
+
+
+def test_a_team_that_was_told_to_start_with_the_database_learns_once_that_it_is_back():
+    story = Story({"db": team("platform"), "pay": {"needs": "db", **team("payments")}})
+    story.run(20, down("db", "pay"))
+    story.run(30, down("pay"))
+    story.restart()
+    story.run(30, down("pay"))
+    _page, update = story.to("pay-webhook")
+    assert "pay has not recovered yet, although db is back." in story.text(update)
+    assert story.kinds() == ["trigger", "update"]
+
+
+def test_a_cause_that_has_narrowed_is_no_longer_blamed():
+    story = AddressStory(3, shop={"needs": "db", **team("web")})
+    story.fail(30, [0, 1, 2], down("shop"))
+    story.fail(30, [0], down("shop"))
+    page, update = map(story.text, story.to("shop-webhook"))
+    assert "start with db" in page
+    assert "shop is still failing, which db no longer explains." in update
+    assert "start with db" not in update

@@ -148,6 +148,15 @@ async def test_a_worse_outage_is_covered_only_if_its_update_came_first(site, sec
     assert len(site.account.incidents) == (1 if taken else 2)
 
 
+async def test_an_outage_that_has_got_worse_pages_as_soon_as_the_earlier_acknowledgement_is_read(site):
+    await start(site, TWO_CHECKS)
+    await site.run(10, sitemap)
+    acknowledge(site)
+    await site.run(35, "shop")
+    assert len(site.account.incidents) == 2
+    assert site.taken() == {}
+
+
 async def test_a_page_that_is_counted_while_the_answer_is_under_way_is_not_acknowledged(site):
     await start(site, TWO_CHECKS)
     await site.run(10, sitemap)

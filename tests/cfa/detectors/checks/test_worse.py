@@ -216,3 +216,13 @@ def test_another_team_gets_one_page_for_the_dependants_that_may_have_been_down_b
         ("update", "joined", 90),
         ("trigger", "down", 150),
     ]
+
+
+def test_a_restart_does_not_renew_the_five_minutes_in_which_a_needed_service_explains_a_failure():
+    story = Story({"db": {}, "shop": {"needs": "db"}})
+    story.run(400, down("db"))
+    story.second += 60
+    story.restart()
+    story.run(30, down("db"))
+    story.run(10, down("db", "shop"))
+    assert pages(story) == [("down", 3), ("down", 493)]
