@@ -25,6 +25,7 @@ def wrong_all_clears(truth: Truth, destination: Destination) -> Iterator[Violati
             yield from _return_not_held(truth, destination, belief)
             yield from _partial_failure_not_held(truth, destination, belief)
             yield from _missing_all_clear(truth, destination, belief)
+            yield from _missing_end_by_hand(truth, destination, belief)
 
 
 def is_paged_for(truth: Truth, destination: Destination, belief: Belief) -> bool:
@@ -162,6 +163,19 @@ def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -
         return []
     text = f"{service.name} has recovered, and {destination.name} does not know"
     return truth.check(belief.until <= by, Violation(by, "all_clear", text, service.name, destination.name))
+
+
+def _missing_end_by_hand(truth: Truth, destination: Destination, belief: Belief) -> Iterator[Violation]:
+    """Whoever was paged hears at once that an operator has resolved the incident."""
+    service, first = truth.services[belief.service], belief.first
+    for act in truth.acts_on(service, "resolve", first.at, belief.until):
+        by = truth.delivered_by(destination, act.at)
+        is_only_service = act.incident == first.incident and act.services | act.others == {service.name}
+        # If it pages again meanwhile, the destination may get only that.
+        is_overtaken = any(each.kind == "page" for each in truth.naming(destination, service, act.at, by))
+        if is_only_service and not is_overtaken and by < truth.world.seconds and not truth.acts(("restore",), until=by):
+            text = f"{service.name} was resolved by hand, and {destination.name} does not know"
+            yield from truth.check(belief.until <= by, Violation(by, "all_clear", text, service.name, destination.name))
 
 
 def _over_at(truth: Truth, destination: Destination, belief: Belief, services: list[Service]) -> float:

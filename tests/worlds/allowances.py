@@ -43,6 +43,7 @@ class Allowance(Enum):
     NAMED_EARLY = "A page also names failures that are still too short. They get no all-clear of their own."
     IN_ANOTHER_PAGE = "A pager's alert may mention a service that has a page of its own, and does not wait for it."
     NEVER_IN_THE_ALERT = "A pager's alert ends with the outages that paged, not with one that was muted throughout."
+    RESOLVE_AFTER_FAILED_TRIGGER = "A trigger that got an error may have opened an alert all the same, which must end."
     INTERMITTENT = "Failures between successes end only after a longer time without one, up to a day."
     WATCHED_RETURN = "A pager's alert stays open while a return in it is watched for ten minutes."
 

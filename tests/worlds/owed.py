@@ -235,9 +235,12 @@ class _OwedMessages:
             if not truth.is_surely_acknowledged(service, self.outage, worse.at - 1):
                 again_at = max(again_at, truth.timer(due_at, PAGE_AGAIN))
             by = truth.delivered_by(self.destination, again_at)
-            if by < min(spell.until, worse.end) and not self._is_acknowledged(worse.at, by):
-                is_paged = any(each.kind == "page" for each in self._naming(worse.at, by))
-                yield from self._demand(is_paged, "paged_when_worse", by, "page since it has got worse")
+            until = min(spell.until, worse.end)
+            if by < until and not self._is_acknowledged(truth.first_sign_of(service, worse), by):
+                pages = [each for each in self._naming(worse.at, by) if each.kind == "page"]
+                yield from self._demand(pages, "paged_when_worse", by, "page since it has got worse")
+                for page in pages[-1:]:
+                    yield from self._escalation_of(page, until)
 
     def _stays_down(self, spell: Spell, due_at: float) -> list[Violation]:
         truth = self.truth
@@ -311,6 +314,17 @@ class _OwedMessages:
             if not self._may_be_left_out(target, by):
                 is_told = truth.naming(target, self.service, self.began_at, by)
                 yield from self._demand(is_told, "escalation", by, "page, although nobody has acknowledged", target)
+
+    def _escalation_of(self, message: Message, until: float) -> Iterator[Violation]:
+        """The page for a worse outage is escalated anew, whatever was acknowledged or escalated before it."""
+        truth = self.truth
+        since = truth.decided_from(message)
+        for name, wait in truth.world.escalations(self.service).items():
+            target = truth.destinations[name]
+            by = truth.delivered_by(target, truth.timer(message.at, wait))
+            if by < until and not self._is_acknowledged(since, by):
+                is_paged = any(each.kind == "page" for each in truth.naming(target, self.service, since, by))
+                yield from self._demand(is_paged, "escalation", by, "new page, although nobody has answered", target)
 
     def _answerable_from(self, until: float) -> float:
         """Return the time from which an acknowledgement counts. It does not cover a later page."""

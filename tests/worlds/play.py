@@ -97,7 +97,7 @@ class _Run:
         absence = next((event for event in self.world.happenings(ABSENCES, name) if event.at <= at < event.end), None)
         if absence and absence.kind != "stall":
             retry_after = min(absence.end - at, 30.0) if absence.kind == "429" else 0.0
-            self.record.refusals.append(Refusal(at, name, retry_after))
+            self.record.refusals.append(Refusal(at, name, retry_after, body))
             return int(absence.kind), retry_after
         self.record.requests.append(Request(at, name, body, self.clock(), is_answered=absence is None))
         self._delivering.set()

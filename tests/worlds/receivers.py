@@ -3,6 +3,7 @@
 The other rules judge Alertmanager by the alerts that it is sent. This module also judges what it passes on.
 """
 
+import json
 from collections.abc import Iterator
 from math import ceil, inf
 
@@ -19,13 +20,22 @@ def wrong_for_pager(truth: Truth, pager: Destination, message: Message, earlier:
     """Yield a violation for an event that a pager cannot use, or that tells it something untrue."""
     if message.kind in ("resolved", "stray"):
         text = f"{pager.name} never had the alert {message.key}"
-        yield from truth.check(message.kind == "resolved", Violation(message.at, "stray_resolve", text))
+        is_right = message.kind == "resolved" or _may_have_missed_the_trigger(truth, pager, message)
+        yield from truth.check(is_right, Violation(message.at, "stray_resolve", text))
     if message.kind == "update" and not message.is_ticket:
         openings = [each for each in earlier if each.key == message.key and each.kind in ("page", "ticket")]
         text = f"{pager.name} adds a page to the open alert of a ticket"
         yield from truth.check(not openings[-1].is_ticket, Violation(message.at, "ticket_key", text))
     if message.kind == "acknowledge":
         yield from _acknowledged_for_all(truth, pager, message)
+
+
+def _may_have_missed_the_trigger(truth: Truth, pager: Destination, resolve: Message) -> bool:
+    """Return whether the pager has answered the trigger with this resolve's key with an error."""
+    refusals = [each for each in truth.record.refusals if each.destination == pager.name and each.at < resolve.at]
+    events = [json.loads(each.body) for each in refusals]
+    was_tried = any(each["event_action"] == "trigger" and each["dedup_key"] == resolve.key for each in events)
+    return truth.allows(Allowance.RESOLVE_AFTER_FAILED_TRIGGER, was_tried)
 
 
 def _acknowledged_for_all(truth: Truth, pager: Destination, message: Message) -> Iterator[Violation]:

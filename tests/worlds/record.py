@@ -22,6 +22,7 @@ class Refusal(NamedTuple):
     at: float
     destination: str
     retry_after: float = 0.0
+    body: bytes = b""
 
 
 class RunEnd(NamedTuple):

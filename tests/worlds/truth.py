@@ -179,6 +179,11 @@ class Truth:
             if later.at <= until and later.checks_down_everywhere(service) - earlier.checks_down_everywhere(service)
         ]
 
+    def first_sign_of(self, service: Service, worse: Event) -> float:
+        """Return the time of the first request that failed in a worsening. Nobody can know of it before."""
+        hits = (hit for hit in self.record.hits if hit.service == service.name and hit.answer != "ok")
+        return next((hit.at for hit in hits if hit.at >= worse.at), worse.at)
+
     def needed_by(self, service: Service) -> list[Service]:
         """Return the services that one needs, also through others."""
         return [self.services[service.needs], *self.needed_by(self.services[service.needs])] if service.needs else []
@@ -424,11 +429,26 @@ class Truth:
         is_first_page = len(earlier) == 1 and earlier[0].seconds + self.lateness() < (service.page_after or 3)
         if is_first_page and not service.is_job and not self.world.happenings(("cut",), service.name):
             return False
+        if earlier and self._has_surely_not_paged(service, outage.at):
+            return False
         if len(earlier) == 1:
             over_at = self.recovered_by(service, earlier[0], is_held=False)
             if over_at < outage.at and self.is_muted_from_start(service, earlier[0], over_at):
                 return False
         return any(outage.at < self.recovered_by(service, each, is_held=True) + RETURN for each in earlier)
+
+    def _has_surely_not_paged(self, service: Service, at: float) -> bool:
+        """Return whether a chat has heard nothing of a service by then, although nothing held its messages back."""
+        if service.needs or self.acts((*MUTES, "restore"), until=at):
+            return False
+        if any(self.acts(ENGINE_ABSENCES, each.at, each.end + LAPSE) for each in self.outages(service, at)):
+            return False
+        for chat in self.own_destinations(service):
+            by = self.delivered_by(chat, at + service.within * self._has_hung(service))
+            heard = [each for each in self.messages[chat.name] if service.name in each.failing | each.recovered]
+            if not chat.is_pager and heard and by < heard[0].at:
+                return True
+        return False
 
     def is_muted_from_start(self, service: Service, outage: Event, until: float) -> bool:
         """Return whether one mute covers a failure of checks from its start. A job or a cut may fail at other times."""
