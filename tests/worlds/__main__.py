@@ -5,13 +5,14 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Sequence
+from pathlib import Path
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.ci_seeds import CI_SHARDS
 from tests.worlds.coverage import choose_shards, situations, worlds_by_rule
 from tests.worlds.oracle import examine, unexpected
 from tests.worlds.play import play
-from tests.worlds.saving import SavedWorld, load, save, saved_names, what_breaks
+from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
 from tests.worlds.search import PROMISES, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
 from tests.worlds.sharpness import measure
 from tests.worlds.stories import shrink, tell
@@ -25,7 +26,9 @@ def main() -> int:
     if options.ci:
         return _play_as_ci(options.jobs)
     if options.saved:
-        return _tell_saved(options.saved)
+        return _tell_saved(load(options.saved))
+    if options.file:
+        return _tell_saved(read(options.file))
     if options.save:
         return _save(options.seed, trial, options.save)
     if options.seed is not None:
@@ -45,6 +48,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, help="tell this seed's whole story, and a short one for each broken rule")
     parser.add_argument("--save", metavar="NAME", help="shrink the world of --seed, and keep it as saved/NAME.yaml")
     parser.add_argument("--saved", metavar="NAME", choices=saved_names(), help="tell a saved world's story")
+    parser.add_argument("--file", type=Path, help="tell the story of a world in a file outside saved/")
     parser.add_argument("--ci", action="store_true", help="play exactly CI's worlds, and stop at the first broken rule")
     parser.add_argument("--measure", action="store_true", help="count tested rules, allowances and noticed damage")
     parser.add_argument("--choose", action="store_true", help="choose CI's seeds from among these")
@@ -105,8 +109,7 @@ def _tell(seed: int, trial: Trial) -> int:
     return int(bool(first_by_rule))
 
 
-def _tell_saved(name: str) -> int:
-    saved = load(name)
+def _tell_saved(saved: SavedWorld) -> int:
     record = play(saved.world)
     violations = TRIALS[saved.trial].judge(record)
     _say(f"{saved.about}\n{tell(record, violations, most=None)}")

@@ -17,6 +17,7 @@ class Allowance(Enum):
     # --- Margins ---
     PROCESSING = "A result must reach the engine, which looks for due messages once a second.", 4.0
     ROUNDING = "Successes are reported by the second, and downtime is kept in whole seconds.", 1.0
+    PRINTED_TIME = "A message cuts its times to the second, and rounds its durations.", 1.5
     PROBE_AFTER_PAUSE = "A canary that was paused sends a probe late, and reports it with its planned time.", 2.1
     SILENT_LOCATION = "A location's vote lapses after this silence, and counts again after as long.", 15.0
     RETRY_BACKOFF = (
@@ -46,6 +47,12 @@ class Allowance(Enum):
     RESOLVE_AFTER_FAILED_TRIGGER = "A trigger that got an error may have opened an alert all the same, which must end."
     INTERMITTENT = "Failures between successes end only after a longer time without one, up to a day."
     WATCHED_RETURN = "A pager's alert stays open while a return in it is watched for ten minutes."
+
+    # --- Words ---
+    UNCONFIRMED_RECOVERY = (
+        "A failure that comes before a recovery is confirmed continues the outage, and has its start."
+    )
+    TIMES_OF_TWO_CLOCKS = "After a step of the clock, no time of day is right both for before it and for after it."
 
     # --- Downtime ---
     UNCERTAIN_ENDS = (

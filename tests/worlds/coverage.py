@@ -26,6 +26,8 @@ RULES = (
     "alertmanager_page",
     # The requests that services get.
     *("request_rate", "retries", "retry_after", "planned_probe", "first_probe", "outdated_probe"),
+    # The words of messages.
+    *("true_start", "true_end", "true_duration", "true_cost", "true_state"),
     # Downtime.
     *("missing_downtime", "false_downtime", "excluded_downtime", "downtime_sum", "uptime", "watched_time"),
     *("sampled_downtime", "verdict"),

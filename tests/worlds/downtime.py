@@ -177,6 +177,20 @@ def _planned_start(truth: Truth, window: Act) -> float:
     return min([window.at, *(each.at for each in events if each.at <= window.at < each.end)])
 
 
+def charged_seconds(truth: Truth, service: Service, since: float, until: float) -> tuple[float, float]:
+    """Return the downtime that uptime charges between two times, and how much it may be with all that it leaves out.
+
+    It leaves out excluded windows, and what the engine had not recorded when the world ended.
+    """
+    charged = sum(
+        share * max(0.0, min(end, until) - max(start, since))
+        for start, end, share in truth.record.downtime[service.name].stretches
+    )
+    _, excluded = _excluded(truth, service)
+    left_out = _within([(since, until)], [*excluded, (_known_until(truth), inf)])
+    return charged, charged + sum(end - start for start, end in _within(left_out, _possible(truth, service)))
+
+
 def tolerance(truth: Truth, service: Service) -> float:
     """Return by how much two measurements of a service's downtime may differ."""
     return 2 * _margin(service) * len(_failing(truth, service))
@@ -197,7 +211,7 @@ def _failing(truth: Truth, service: Service) -> list[Span]:
 
 def _possible(truth: Truth, service: Service) -> list[Span]:
     """Return the times that may count as downtime. An open outage keeps its length when the clock is set back."""
-    measured = [each for each in truth.outages(service) if _is_measurable(truth, service, each)]
+    measured = [each for each in truth.outages(service) if is_measurable(truth, service, each)]
     exact = [span for outage in measured for span in _longest_by_requests(truth, service, outage)]
     failing = [span for span in _failing(truth, service) if span not in {(each.at, each.end) for each in measured}]
     recovery = truth.seconds_to_recover(service)
@@ -231,7 +245,7 @@ def _certain(truth: Truth, service: Service) -> list[Span]:
             continue
         watched = _without([(outage.at, outage.end)], unwatched)
         spans += [(start + margin, end - margin) for start, end in watched if end - start > 2 * margin]
-        if _is_measurable(truth, service, outage):
+        if is_measurable(truth, service, outage):
             spans += _without(_shortest_by_requests(truth, service, outage), unknown)
     steps = truth.world.happenings(("clock_ahead",), "")
     truth.allows(Allowance.STEP_FORWARD, steps and spans)
@@ -244,7 +258,7 @@ def _known_until(truth: Truth) -> float:
     return min((act.at for act in truth.acts(ENGINE_ABSENCES, end - SLACK)), default=end) - SLACK
 
 
-def _is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
+def is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
     """Return whether the recorded requests say to the second how long an outage counts."""
     since, until = outage.at - _margin(service), outage.end + _margin(service) + SLACK
     is_disturbed = (
@@ -261,6 +275,11 @@ def _is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
     return not truth.allows(Allowance.SAMPLED_FAILURES, is_short and truth.may_be_intermittent(service))
 
 
+def runs_in(truth: Truth, service: Service, outage: Event) -> Iterator[tuple[list[Hit], float]]:
+    """Yield the runs of failures of all of a service's targets in an outage, each with the time of its next success."""
+    return _runs([hit for hit in truth.record.hits if hit.service == service.name], outage)
+
+
 def _runs(hits: list[Hit], outage: Event) -> Iterator[tuple[list[Hit], float]]:
     """Yield for each check and location the requests that failed in an outage, and the time of its next good one."""
     for check in sorted({(hit.location, hit.target) for hit in hits}):
@@ -272,8 +291,8 @@ def _runs(hits: list[Hit], outage: Event) -> Iterator[tuple[list[Hit], float]]:
 
 def _longest_by_requests(truth: Truth, service: Service, outage: Event) -> list[Span]:
     """Return the times from any check's first failure to its next success."""
-    hits = [hit for hit in truth.record.hits if hit.service == service.name]
-    return [(failed[0].at - ROUNDING, good_at + ROUNDING) for failed, good_at in _runs(hits, outage) if failed]
+    runs = runs_in(truth, service, outage)
+    return [(failed[0].at - ROUNDING, good_at + ROUNDING) for failed, good_at in runs if failed]
 
 
 def _shortest_by_requests(truth: Truth, service: Service, outage: Event) -> list[Span]:

@@ -179,7 +179,7 @@ def _alertmanager(record: Record, requests: list[Request]) -> Iterator[Message]:
             labels = alert["labels"]
             group = " ".join(labels[name] for name in GROUP_BY if name in labels)
             identity = json.dumps(labels, sort_keys=True)
-            seconds = datetime.fromisoformat(alert["endsAt"]).timestamp() - request.clock
+            seconds = _seconds_to_live(request, alert)
             touched[group] = None
             if seconds > 1.0:
                 firing[group][identity] = request.at + seconds, _read_alert(record, request, alert)
@@ -192,6 +192,23 @@ def _alertmanager(record: Record, requests: list[Request]) -> Iterator[Message]:
             elif group in was_firing:
                 yield Message(request.at, request.destination, "resolved", group)
     yield from expire(record.world.seconds)
+
+
+def texts_at_alertmanager(record: Record, name: str) -> list[Message]:
+    """Return each description that an Alertmanager got, when it first came. Open alerts repeat theirs unchanged."""
+    texts: dict[str, Message] = {}
+    for request in record.requests:
+        if request.destination != name:
+            continue
+        for alert in json.loads(request.body):
+            text = alert["annotations"]["description"]
+            if text not in texts and _seconds_to_live(request, alert) > 1.0:
+                texts[text] = _read(record, request, text, alert["generatorURL"])
+    return list(texts.values())
+
+
+def _seconds_to_live(request: Request, alert: dict) -> float:
+    return datetime.fromisoformat(alert["endsAt"]).timestamp() - request.clock
 
 
 def _read_alert(record: Record, request: Request, alert: dict) -> Message:

@@ -4,7 +4,8 @@
 2. An all-clear follows real recovery, and reaches everyone who was paged (``all_clears.py``, ``evidence.py``).
 3. No page is needless, and news is repeated only after a crash or a lost response (``needless.py``).
 4. Nothing about one service prevents or delays a message about another. So every rule looks at one service.
-5. The downtime that fivenines shows is what the requests saw (``downtime.py``).
+5. The downtime that fivenines shows is what the requests saw (``downtime.py``), and so are the times in its messages
+   (``true_words.py``).
 
 ``probes.py`` has the rules about the requests that services get, and ``receivers.py`` those about the requests that
 destinations get. ``allowances.py`` lists what passes all the same, and ``known_failures.py`` what fivenines still
@@ -28,6 +29,7 @@ from tests.worlds.probes import wrong_probes
 from tests.worlds.receivers import ignored_retry_after, unnoticed_by_alertmanager, wrong_for_pager
 from tests.worlds.record import Record
 from tests.worlds.tickets import missing_tickets, needless_ticket
+from tests.worlds.true_words import untrue_words
 from tests.worlds.truth import Truth, Violation
 from tests.worlds.world import Destination
 
@@ -69,6 +71,7 @@ def examine(record: Record) -> Verdict:
 def _wrong_at(truth: Truth, destination: Destination) -> Iterator[Violation]:
     """Yield what is wrong with the messages that one destination got."""
     yield from wrong_all_clears(truth, destination)
+    yield from untrue_words(truth, destination)
     yield from ignored_retry_after(truth, destination)
     if destination.kind == "alertmanager":
         yield from unnoticed_by_alertmanager(truth, destination)

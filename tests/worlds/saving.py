@@ -38,7 +38,12 @@ def saved_names() -> list[str]:
 
 def load(name: str) -> SavedWorld:
     """Read a saved world."""
-    return msgspec.convert(yaml.safe_load((FOLDER / f"{name}.yaml").read_text()), SavedWorld)
+    return read(FOLDER / f"{name}.yaml")
+
+
+def read(path: Path) -> SavedWorld:
+    """Read a world from any file."""
+    return msgspec.convert(yaml.safe_load(path.read_text()), SavedWorld)
 
 
 def save(name: str, saved: SavedWorld) -> Path:

@@ -6,11 +6,13 @@ Which messages were owed is decided here without the oracle's rules, from the wo
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from tests.worlds.messages import Message, read_messages
 from tests.worlds.oracle import judge
 from tests.worlds.record import Record, Request
+from tests.worlds.statements import BACK_AFTER, COST, FROM_TO, SINCE, seconds_in
 from tests.worlds.world import ABSENCES, OUTAGES, Service
 
 DELAY_SECONDS = 60.0
@@ -36,12 +38,13 @@ def measure(records: Iterable[Record]) -> dict[str, Score]:
 
 
 def damages(record: Record) -> Iterator[tuple[str, Record]]:
-    """Yield the record once without each owed message, once with it late, and once with each downtime halved."""
+    """Yield the record once without each owed message, with it late or untrue, and with each downtime halved."""
     messages = read_messages(record)
     for message in messages:
         if role := _role(record, message, messages):
             yield f"{role} dropped", _dropped(record, message)
             yield f"{role} delayed", _delayed(record, message)
+            yield from _misworded(record, message)
     for name, downtime in record.downtime.items():
         if downtime.seconds >= MIN_DOWNTIME_SECONDS:
             halves = [(start, (start + end) / 2, share) for start, end, share in downtime.stretches]
@@ -98,6 +101,43 @@ def _delayed(record: Record, message: Message) -> Record:
         each._replace(at=until, clock=each.clock + until - each.at)
         if each.destination == message.destination and message.at <= each.at < until
         else each
+        for each in record.requests
+    ]
+    return replace(record, requests=requests)
+
+
+def _misworded(record: Record, message: Message) -> Iterator[tuple[str, Record]]:
+    """Yield the record with each time or duration in a message about checks wrong by a minute."""
+    if any(record.world.service(name).is_job for name in message.failing | message.recovered):
+        return
+    changes = (
+        ("start", SINCE, {"start": _minute_earlier, "length": _minute_longer}),  # the two still agree
+        ("start", FROM_TO, {"start": _minute_earlier}),
+        ("end", FROM_TO, {"end": _minute_earlier}),
+        ("duration", BACK_AFTER, {"length": _minute_longer}),
+        ("cost", COST, {"length": _minute_longer}),
+    )
+    for name, phrase, parts in changes:
+        if found := phrase.search(message.text):
+            right = wrong = found[0].rpartition("  ")[2]  # Slack has a fact's label in another field
+            for part, change in parts.items():
+                wrong = wrong.replace(found[part], change(found[part]))
+            yield f"{name} misstated", _reworded(record, message, right, wrong)
+
+
+def _minute_earlier(time: str) -> str:
+    *date, time_of_day, zone = time.split()
+    earlier = datetime.fromisoformat(f"2000-01-01 {time_of_day}") - timedelta(minutes=1)
+    return " ".join([*date, f"{earlier:%T}", zone])
+
+
+def _minute_longer(duration: str) -> str:
+    return f"{seconds_in(duration) + 60} s"
+
+
+def _reworded(record: Record, message: Message, right: str, wrong: str) -> Record:
+    requests = [
+        each._replace(body=each.body.replace(right.encode(), wrong.encode())) if _carries(each, message) else each
         for each in record.requests
     ]
     return replace(record, requests=requests)

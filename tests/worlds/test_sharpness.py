@@ -1,4 +1,4 @@
-"""The oracle notices when a message that was owed is lost or late, and when a downtime is halved."""
+"""The oracle notices when a message that was owed is lost, late or untrue, and when a downtime is halved."""
 
 from pathlib import Path
 
@@ -12,7 +12,9 @@ from tests.worlds.sharpness import measure
 from tests.worlds.world import Destination, Event, Service, World
 
 ROLES = ("page", "escalation", "fallback", "reminder", "all-clear")
-DAMAGES = {"downtime halved", *(f"{role} {damage}" for role in ROLES for damage in ("dropped", "delayed"))}
+LOSSES = {"downtime halved", *(f"{role} {damage}" for role in ROLES for damage in ("dropped", "delayed"))}
+UNTRUTHS = {f"{part} misstated" for part in ("start", "end", "duration", "cost")}
+DAMAGES = LOSSES | UNTRUTHS
 
 
 @pytest.mark.slow
@@ -35,7 +37,8 @@ def test_most_damage_to_generated_worlds_is_noticed():
     """Not all can be: where outages overlap or probes were lost, the promises allow more than one outcome."""
     scores = measure(play(generate(seed)) for seed in CI_SHARDS[0])
     assert scores.keys() == DAMAGES
-    assert sum(score.noticed for score in scores.values()) >= 0.9 * sum(score.done for score in scores.values()), scores
+    for names in (LOSSES, UNTRUTHS):  # apart, so that one cannot make up for the other
+        assert sum(scores[name].noticed for name in names) >= 0.9 * sum(scores[name].done for name in names), scores
     assert {name: score for name, score in scores.items() if score.noticed < 0.7 * score.done} == {}
 
 
