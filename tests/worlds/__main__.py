@@ -1,16 +1,15 @@
-"""Play worlds and check the promises of paging. The exit status is 1 if one is broken, known failures aside."""
+"""Play worlds and check the promises of paging. The exit status is 1 if one is broken."""
 
 import argparse
 import sys
 import time
-from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.ci_seeds import CI_SHARDS
 from tests.worlds.coverage import choose_shards, situations, worlds_by_rule
-from tests.worlds.oracle import examine, unexpected
+from tests.worlds.oracle import examine
 from tests.worlds.play import play
 from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
 from tests.worlds.search import PROMISES, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
@@ -68,16 +67,13 @@ def _parse_arguments() -> argparse.Namespace:
 
 def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
     """List the seeds that fail, and tell the story of the first."""
-    failed, known = [], Counter()
+    failed = []
     for seed, violations in search(seeds, trial, jobs=jobs):
-        known.update({each.known_failure for each in violations if each.known_failure})
-        if broken := unexpected(violations):
-            failed.append((seed, broken[0]))
-            _say(f"seed {seed}: {', '.join(what_breaks(broken))}")
+        if violations:
+            failed.append((seed, violations[0]))
+            _say(f"seed {seed}: {', '.join(what_breaks(violations))}")
     if failed:
         _say(f"\n{story(*failed[0], trial)}\n")
-    for name, count in known.most_common():
-        _say(f"expected failure in {count} seeds: {name}")
     _say(f"{len(seeds)} seeds, of which {len(failed)} broke a promise")
     return int(bool(failed))
 
@@ -85,8 +81,8 @@ def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
 def _play_as_ci(jobs: int) -> int:
     seeds = [seed for shard in CI_SHARDS for seed in shard]
     for seed, violations in search(seeds, jobs=jobs):
-        if broken := unexpected(violations):
-            _say(f"seed {seed} breaks {broken[0].rule}: {broken[0].text}\nsee: {command_for(seed)}")
+        if violations:
+            _say(f"seed {seed} breaks {violations[0].rule}: {violations[0].text}\nsee: {command_for(seed)}")
             return 1
     for name in saved_names():
         saved = load(name)
@@ -103,7 +99,7 @@ def _tell(seed: int, trial: Trial) -> int:
     record = play(trial.generate(seed))
     violations = trial.judge(record)
     _say(tell(record, violations, most=None))
-    first_by_rule = {each.rule: each for each in reversed(unexpected(violations))}
+    first_by_rule = {each.rule: each for each in reversed(violations)}
     for violation in first_by_rule.values():
         _say(f"\n{story(seed, violation, trial)}")
     return int(bool(first_by_rule))
@@ -120,7 +116,7 @@ def _save(seed: int, trial: Trial, name: str) -> int:
     record = play(trial.generate(seed))
     violations = trial.judge(record)
     if violations:
-        record, _ = shrink(record.world, (unexpected(violations) or violations)[0], trial.judge)
+        record, _ = shrink(record.world, violations[0], trial.judge)
     saved = SavedWorld("Say here what happens.", record.world, trial.name, what_breaks(trial.judge(record)))
     _say(f"wrote {save(name, saved)}")
     return 0

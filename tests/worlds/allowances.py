@@ -1,7 +1,6 @@
 """Everything that the oracle lets pass although the bare promises do not, each with its reason.
 
-An allowance that a user would mind does not belong here. It is a fault of fivenines (``known_failures.py``), or the
-manual states it.
+An allowance that a user would mind does not belong here. It is a fault of fivenines, or the manual states it.
 """
 
 from enum import Enum

@@ -4,7 +4,6 @@ from dataclasses import replace
 from random import Random
 
 from tests.worlds.downtime import tolerance, wrong_downtime
-from tests.worlds.known_failures import with_known_failure
 from tests.worlds.play import play
 from tests.worlds.record import Record
 from tests.worlds.truth import Truth, Violation
@@ -45,7 +44,7 @@ def changed_downtime(record: Record) -> list[Violation]:
             if abs(got - expected) > tolerance(truth, truth.services[name]):
                 found.append(Violation(world.seconds, "twin_downtime", f"{name} has {got:g} s, not {expected:g} s"))
         violations += [each._replace(text=f"with a {pace} healthy check, {each.text}") for each in found]
-    return sorted(with_known_failure(truth, each) for each in violations)
+    return sorted(violations)
 
 
 def with_healthy_checks(world: World, pace: str) -> World:

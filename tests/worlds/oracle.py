@@ -8,8 +8,7 @@
    (``true_words.py``).
 
 ``probes.py`` has the rules about the requests that services get, and ``receivers.py`` those about the requests that
-destinations get. ``allowances.py`` lists what passes all the same, and ``known_failures.py`` what fivenines still
-gets wrong.
+destinations get. ``allowances.py`` lists what passes all the same.
 """
 
 from collections import Counter
@@ -22,7 +21,6 @@ from tests.worlds.blips import missing_pages_for_blips
 from tests.worlds.broken_destinations import wrong_news_of_broken_destinations
 from tests.worlds.downtime import wrong_downtime
 from tests.worlds.hours import ticket_out_of_hours
-from tests.worlds.known_failures import with_known_failure
 from tests.worlds.needless import count_withheld_pages, duplicate, needless_page, not_escalated, unexplained_escalation
 from tests.worlds.owed import missing_messages
 from tests.worlds.probes import wrong_probes
@@ -43,13 +41,8 @@ class Verdict(NamedTuple):
 
 
 def judge(record: Record) -> list[Violation]:
-    """Return the broken promises, earliest first. They include the known failures."""
+    """Return the broken promises, earliest first."""
     return examine(record).violations
-
-
-def unexpected(violations: list[Violation]) -> list[Violation]:
-    """Return the violations that no known failure explains."""
-    return [each for each in violations if not each.known_failure]
 
 
 def examine(record: Record) -> Verdict:
@@ -65,7 +58,7 @@ def examine(record: Record) -> Verdict:
     for destination in record.world.destinations:
         violations += _wrong_at(truth, destination)
     count_withheld_pages(truth)
-    return Verdict(sorted({with_known_failure(truth, each) for each in violations}), truth.tested, truth.allowed)
+    return Verdict(sorted(set(violations)), truth.tested, truth.allowed)
 
 
 def _wrong_at(truth: Truth, destination: Destination) -> Iterator[Violation]:

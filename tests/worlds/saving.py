@@ -16,8 +16,7 @@ FOLDER = Path(__file__).with_name("saved")
 class SavedWorld:
     """A world, and in ``about`` why it is kept. ``trial`` names the way in which it is judged.
 
-    If fivenines is known to fail in it, ``breaks`` lists exactly what it breaks today: each rule, or the known
-    failure that explains it.
+    If fivenines is known to fail in it, ``breaks`` lists exactly the rules that it breaks today.
     """
 
     about: str
@@ -28,7 +27,7 @@ class SavedWorld:
 
 def what_breaks(violations: list[Violation]) -> tuple[str, ...]:
     """Return the value of ``breaks`` for a world with these violations."""
-    return tuple(sorted({each.known_failure or each.rule for each in violations}))
+    return tuple(sorted({each.rule for each in violations}))
 
 
 def saved_names() -> list[str]:

@@ -34,7 +34,7 @@ TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS)
 
 
 def search(seeds: Iterable[int], trial: Trial = PROMISES, *, jobs: int = 1) -> Iterator[tuple[int, list[Violation]]]:
-    """Yield each seed with the promises that it breaks, known failures included."""
+    """Yield each seed with the promises that it breaks."""
     try_seed = partial(_try_seed, trial=trial)
     if jobs == 1:
         yield from map(try_seed, seeds)

@@ -24,13 +24,9 @@ def shrink(world: World, violation: Violation, judge: Judge) -> tuple[Record, Vi
             if smaller == record.world or not _is_valid(smaller):
                 continue
             tried = play(smaller)
-            if same := [each for each in judge(tried) if _is_same(each, violation)]:
+            if same := [each for each in judge(tried) if each.rule == violation.rule]:
                 record, violation, has_shrunk = tried, same[0], True
     return record, violation
-
-
-def _is_same(one: Violation, other: Violation) -> bool:
-    return one.rule == other.rule and one.known_failure == other.known_failure
 
 
 def _simplifications(world: World, violation: Violation) -> Iterator:
@@ -81,7 +77,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     messages = [(each.at, f"    {each}") for each in read_messages(record) if each.at <= until]
     timeline = [(event.at, str(event)) for event in world.events] + (messages[-most:] if most else messages)
     timeline += [] if most else [(hit.at, f"        {_describe_hit(hit)}") for hit in _changes(record.hits)]
-    timeline += [(each.at, _describe_violation(each)) for each in violations]
+    timeline += [(each.at, f"BROKEN {each.rule}: {each.text}") for each in violations]
     return "\n".join([*lines, *(f"{at:7.1f} s  {text}" for at, text in sorted(timeline, key=lambda line: line[0]))])
 
 
@@ -93,11 +89,6 @@ def _changes(hits: list[Hit]) -> Iterator[Hit]:
         good[check] = good.get(check, 2) + 1 if hit.answer == "ok" else 0
         if good[check] <= 2:
             yield hit
-
-
-def _describe_violation(violation: Violation) -> str:
-    heading = f"EXPECTED ({violation.known_failure})" if violation.known_failure else "BROKEN"
-    return f"{heading} {violation.rule}: {violation.text}"
 
 
 def _describe_hit(hit: Hit) -> str:

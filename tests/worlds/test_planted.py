@@ -3,7 +3,6 @@
 import pytest
 
 from tests.worlds import planted_downtime, planted_evidence, planted_follow_ups
-from tests.worlds.oracle import unexpected
 from tests.worlds.planted import FAULTS, Fault, planted
 from tests.worlds.play import play
 from tests.worlds.saving import load
@@ -20,7 +19,7 @@ def test_a_planted_fault_is_found(name):
     with planted(ALL_FAULTS[name]):
         violations = TRIALS[saved.trial].judge(play(saved.world))
     # A fault that only raises an exception would say nothing about the rules.
-    assert {each.rule for each in unexpected(violations)} - {"no_exception", *saved.breaks}
+    assert {each.rule for each in violations} - {"no_exception", *saved.breaks}
 
 
 def test_a_fault_whose_text_is_gone_is_refused():

@@ -11,7 +11,7 @@ import pytest
 from tests.worlds.ci_seeds import CI_SHARDS
 from tests.worlds.coverage import RULES, worlds_by_rule
 from tests.worlds.generate import generate
-from tests.worlds.oracle import examine, unexpected
+from tests.worlds.oracle import examine
 from tests.worlds.play import play
 from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
 
@@ -26,8 +26,8 @@ def in_shards(seeds, size: int = SHARD_SIZE) -> list:
 
 def assert_promises_hold(seeds: Iterable[int], trial: Trial = PROMISES) -> None:
     for seed, violations in search(seeds, trial):
-        if broken := unexpected(violations):
-            pytest.fail(story(seed, broken[0], trial), pytrace=False)
+        if violations:
+            pytest.fail(story(seed, violations[0], trial), pytrace=False)
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -45,7 +45,7 @@ def test_the_chosen_worlds_keep_the_promises_and_test_every_rule(seeds):
     verdicts = []
     for seed in seeds:
         verdicts.append(examine(play(generate(seed))))
-        if broken := unexpected(verdicts[-1].violations):
+        if broken := verdicts[-1].violations:
             pytest.fail(story(seed, broken[0]), pytrace=False)
     counts = worlds_by_rule(verdicts)
     assert counts.keys() == set(RULES), "a rule is missing from the list in coverage.py"

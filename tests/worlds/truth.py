@@ -62,8 +62,7 @@ CANARY_ABSENCES = (*CANARY_STOPS, "canary_pause")
 class Violation(NamedTuple):
     """A broken promise. ``rule`` names it, and ``text`` says how.
 
-    ``service`` and ``destination`` are those that it is about. ``known_failure`` names the fault of fivenines that
-    explains it, if ``known_failures.py`` has one.
+    ``service`` and ``destination`` are those that it is about.
     """
 
     at: float
@@ -71,7 +70,6 @@ class Violation(NamedTuple):
     text: str
     service: str = ""
     destination: str = ""
-    known_failure: str = ""
 
 
 @dataclass
