@@ -10,7 +10,7 @@ from tests.worlds.world import UNOWNED
 RULES = (
     # Pages, and what follows them.
     *("paged", "paged_once_seen", "paged_after_silence", "paged_after_maintenance", "paged_after_restore"),
-    *("paged_after_resolve", "paged_when_worse", "stays_down"),
+    *("paged_after_resolve", "paged_when_worse", "paged_beyond_needs", "stays_down"),
     *("escalation", "escalation_says_why", "not_escalated", "fallback", "reminder", "acknowledgement"),
     *("broken_destination", "needless_broken"),
     # Tickets.
@@ -20,7 +20,7 @@ RULES = (
     # Needless messages.
     *("needless_not_theirs", "needless_muted", "needless_blip", "needless_acknowledged", "needless_return"),
     *("needless_reminder", "needless_recovered", "needless_early", "needless_fallback", "needless_repeated"),
-    *("needless_separate", "duplicate"),
+    *("needless_separate", "one_page_after_mute", "duplicate"),
     # The requests that destinations get.
     *("stray_resolve", "ticket_key", "acknowledged_for_all", "destination_retry_after"),
     "alertmanager_page",

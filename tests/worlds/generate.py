@@ -3,6 +3,7 @@
 from dataclasses import replace
 from random import Random
 
+from tests.worlds.covering import COVERING_PLOTS
 from tests.worlds.long_outages import MONITORING_PLOTS, SERVICE_PLOTS, WITH_OWN_ABSENCES
 from tests.worlds.mishaps import ABSENT_PROCESSES, FOREVER, OTHER_PLOTS, add_mishap
 from tests.worlds.partial_troubles import PARTIAL_PLOTS, WITH_LOST_PINGS
@@ -24,7 +25,7 @@ def generate(seed: int) -> World:
     """Return the world of a seed. Two in five use ``teams``, which changes none of their events."""
     world, rng = _without_teams(seed), Random(f"teams {seed}")
     world = _with_group_intervals(Random(f"Alertmanager {seed}"), world)
-    return with_teams(rng, world) if rng.random() < 0.4 else world
+    return with_teams(rng, world) if rng.random() < 0.4 and not world.teams else world
 
 
 def _with_group_intervals(rng: Random, world: World) -> World:
@@ -36,14 +37,18 @@ def _with_group_intervals(rng: Random, world: World) -> World:
 
 
 def _without_teams(seed: int) -> World:
-    """Return a seed's plain world. Of twenty, seven have long outages, two partial troubles, and two repeats.
+    """Return a seed's plain world.
 
+    Of twenty, five have long outages, two a plot of ``covering.py``, two partial troubles, and two repeats.
     In half of the others, something happens to fivenines itself.
     """
     if seed % 10 == 9:
         world = small_world(seed, PARTIAL_PLOTS, WITH_LOST_PINGS)
         return replace(world, events=_possible(world, world.events))
-    if seed % 10 in (1, 3, 7) or seed % 20 == 0:
+    if seed % 10 == 3:
+        world = small_world(seed, COVERING_PLOTS, ())
+        return replace(world, events=_possible(world, world.events))
+    if seed % 10 in (1, 7) or seed % 20 == 0:
         world = small_world(seed, SERVICE_PLOTS if seed % 20 else MONITORING_PLOTS, WITH_OWN_ABSENCES)
         return replace(world, events=_possible(world, world.events))
     if seed % 10 == 5:

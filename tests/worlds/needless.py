@@ -6,6 +6,7 @@ from math import inf
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
+from tests.worlds.reach import surely_explains
 from tests.worlds.truth import (
     CANARY_ABSENCES,
     CANARY_PAUSES,
@@ -323,7 +324,8 @@ class _Call:
             elif not truth.mutes(other) and not truth.mutes(service):
                 pages = [each for each in pages if each.at < self.decided_at and not truth.may_be_sent_again(each)]
                 if other in truth.needed_by(service):
-                    verdicts.append(any(each.failing == {other.name} for each in pages))
+                    if surely_explains(truth, other, self._outage.at, page.at):
+                        verdicts.append(any(each.failing == {other.name} for each in pages))
                 elif self._began_with(other):
                     first_failure_at = self._first_failure_at(service)
                     verdicts.append(any(first_failure_at < truth.decided_from(each) for each in pages))

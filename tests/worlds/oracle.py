@@ -26,6 +26,7 @@ from tests.worlds.owed import missing_messages
 from tests.worlds.probes import wrong_probes
 from tests.worlds.receivers import ignored_retry_after, unnoticed_by_alertmanager, wrong_for_pager
 from tests.worlds.record import Record
+from tests.worlds.released import pages_after_mutes
 from tests.worlds.tickets import missing_tickets, needless_ticket
 from tests.worlds.true_words import untrue_words
 from tests.worlds.truth import Truth, Violation
@@ -64,6 +65,7 @@ def examine(record: Record) -> Verdict:
 def _wrong_at(truth: Truth, destination: Destination) -> Iterator[Violation]:
     """Yield what is wrong with the messages that one destination got."""
     yield from wrong_all_clears(truth, destination)
+    yield from pages_after_mutes(truth, destination)
     yield from untrue_words(truth, destination)
     yield from ignored_retry_after(truth, destination)
     if destination.kind == "alertmanager":

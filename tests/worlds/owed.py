@@ -4,11 +4,13 @@ A message is demanded only if the outage has lasted for all the time that the pr
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from math import inf
 from typing import NamedTuple
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
+from tests.worlds.reach import may_explain
 from tests.worlds.truth import PAGE_AGAIN, SLACK, STAYS_DOWN, Truth, Violation
 from tests.worlds.world import ABSENCES, FALLBACK_SECONDS, MUTES, Destination, Event, Service
 
@@ -53,7 +55,8 @@ class _OwedMessages:
         for spell in self._spells(self._excuses() + self._times_as_follower()):
             due_at = truth.page_due(service, spell.since)
             seen_due_at = inf if spell.follows else truth.due_once_seen(service, self.outage)
-            if missing := self._paged(spell, due_at, "paged") or self._paged(spell, seen_due_at, "paged_once_seen"):
+            rule = "paged_beyond_needs" if self._is_beyond_reach(due_at) else "paged"
+            if missing := self._paged(spell, due_at, rule) or self._paged(spell, seen_due_at, "paged_once_seen"):
                 yield from missing  # everything else would only repeat this
                 continue
             due_at = min(due_at, seen_due_at)
@@ -84,7 +87,7 @@ class _OwedMessages:
         """Return the times in which this destination has the page for a needed service, or that page is on its way."""
         truth, excuses = self.truth, []
         for needed in truth.needed_by(self.service):
-            for outage in truth.outages(needed):
+            for outage in self._explaining_outages(needed):
                 until = truth.after(outage.end, truth.seconds_to_recover(needed))
                 since = self._told_from(needed, outage, until)
                 if truth.allows(Allowance.FOLLOWER, since < until):
@@ -94,6 +97,20 @@ class _OwedMessages:
                         until = truth.after(restore.end, truth.seconds_to_recover(needed))
                         excuses.append(Excuse(restore.at, until, "needs"))
         return excuses
+
+    def _explaining_outages(self, needed: Service) -> Iterator[Event]:
+        """Yield a needed service's outages, as far as they may explain this one."""
+        for outage in self.truth.outages(needed):
+            for since, until in may_explain(self.truth, needed, outage, self.service, self.began_at):
+                yield replace(outage, at=since, seconds=until - since)
+
+    def _is_beyond_reach(self, at: float) -> bool:
+        """Return whether a needed service is down at this time, but too narrowly or since too long to explain this one."""
+        return any(
+            any(each.at < at < each.end for each in self.truth.outages(needed))
+            and not any(each.at < at < each.end for each in self._explaining_outages(needed))
+            for needed in self.truth.needed_by(self.service)
+        )
 
     def _told_from(self, needed: Service, outage: Event, until: float) -> float:
         """Return the earliest time at which fivenines may have told this destination of an outage, or infinity."""
@@ -355,7 +372,8 @@ class _OwedMessages:
         for last in truth.naming(destination, service, spell.since, spell.until):
             is_alone = len(last.failing) == 1
             is_own_call = is_alone or (destination is self.destination and not self.is_return)
-            if last.kind not in calls or last.is_vague or not is_own_call:
+            is_call = last.kind in calls or self._announces_return(last)
+            if not is_call or last.is_vague or not is_own_call:
                 continue
             counted_from = last.at if is_alone else max(last.at, due_at)
             by = truth.delivered_by(destination, truth.timer(counted_from, service.remind))
@@ -364,6 +382,11 @@ class _OwedMessages:
                 yield from self._demand(
                     any(each.kind in calls for each in later), "reminder", by, "reminder", destination
                 )
+
+    def _announces_return(self, message: Message) -> bool:
+        """Return whether a message is the first word of a return, after the destination has had the all-clear."""
+        beliefs = self.truth.beliefs[self.destination.name]
+        return self.is_return and not self.service.needs and any(each.first is message for each in beliefs)
 
     def _escalation_targets(self) -> list[Destination]:
         return [self.truth.destinations[name] for name in self.truth.world.escalations(self.service)]

@@ -99,6 +99,8 @@ class People:
     def _note_mute(self, event: Event, path: str, act: Act | None) -> None:
         if act and event.only:
             act = self._until_outgrown(act, event.subject)
+        if act and event.covers_team:
+            act = act._replace(team=self._world.service(event.subject).team)
         self._latest_mute[event.subject] = path, act
         if act:
             self._record.acts.append(act)
@@ -122,6 +124,21 @@ class People:
         self._record.acts.remove(act)
         if act.at < at:
             self._record.acts.append(act._replace(end=min(at, act.end)))
+
+
+def follow_moves(record: Record) -> None:
+    """Correct the teams' mutes in a record: a moved service has its old team's until the reload, and then the new one's."""
+    for move in [act for act in record.acts if act.kind == "move"]:
+        (event,) = record.world.happenings(("move",), move.edited)
+        moved = frozenset([move.edited])
+        for mute in [act for act in record.acts if act.team and move.end < act.end]:
+            if mute.team == event.team:
+                record.acts.append(mute._replace(at=max(mute.at, move.end), services=moved))
+            elif moved <= mute.services:
+                record.acts.remove(mute)
+                record.acts.append(mute._replace(services=mute.services - moved))
+                if mute.at < move.end:
+                    record.acts.append(mute._replace(end=move.end, services=moved))
 
 
 def window_starts(world: World, window: Event) -> tuple[float, float | None]:

@@ -14,7 +14,7 @@ from fivenines.practice.simulated_store.loop import STARTS_AT
 from tests.worlds.engine import posts_go_to
 from tests.worlds.installation import Installation
 from tests.worlds.jobs import Job
-from tests.worlds.people import People
+from tests.worlds.people import People, follow_moves
 from tests.worlds.probing import healthy_machine
 from tests.worlds.processes import PausableLoop
 from tests.worlds.record import Act, Record, Refusal, Request
@@ -39,6 +39,7 @@ def play(world: World) -> Record:
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
         stack.enter_context(runner).run(run.play(Path(folder)))
+    follow_moves(run.record)
     run.record.acts.sort(key=lambda act: act.at)
     return run.record
 

@@ -54,7 +54,7 @@ class Act(NamedTuple):
     ``services`` were failing on the incident's screen, and ``others`` were listed there too. What happened to the
     canary of a ``location`` has a kind that begins with ``canary_``. A reload has ``edited`` a service.
     A maintenance window may be ``is_excluded`` from uptime. A mute ``is_outgrown`` if it ends here because the outage
-    spreads beyond its scope.
+    spreads beyond its scope. One that was given to a ``team`` follows that team's services.
     """
 
     at: float
@@ -67,6 +67,7 @@ class Act(NamedTuple):
     edited: str = ""
     is_excluded: bool = False
     is_outgrown: bool = False
+    team: str = ""
 
 
 class Downtime(NamedTuple):

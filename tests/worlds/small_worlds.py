@@ -71,7 +71,7 @@ def _without_idle_parts(world: World) -> World:
             world = world.without_service(service.name)
     teams = {service.team for service in world.services}
     for destination in world.destinations:
-        if destination.team and destination.team not in teams:
+        if destination.team not in (*teams, "all", None):
             world = world.without_destination(destination.name)
     return world
 

@@ -13,13 +13,14 @@ TIME = r"(?:\d+ [A-Z][a-z]{2} )?\d\d:\d\d:\d\d [A-Z]+(?:[+-]\d+)?"
 DURATION = r"(?:under )?\d+ (?:h|min|s)\b(?: \d+ (?:min|s)\b)?"
 SECONDS_IN = {"h": 3600, "min": 60, "s": 1}
 
-SINCE = re.compile(
-    rf"(?:Down|Failing)(?P<how>(?: again| everywhere)*) since (?P<start>{TIME}) \((?P<length>{DURATION})\)"
+SINCE = re.compile(rf"(?:Down|Failing)(?P<again> again)? since (?P<start>{TIME}) \((?P<length>{DURATION})\)")
+WORSE_SINCE = re.compile(
+    rf"(?P<service>[a-z]+) has been down(?: everywhere)? since (?P<start>{TIME}) \((?P<length>{DURATION})\)"
 )
+ROW_RECOVERED = re.compile(rf"^(?P<service>[a-z]+)  recovered at (?P<end>{TIME})", re.MULTILINE)
 ROW_SINCE = re.compile(rf"^(?P<service>[a-z]+)  .*?\bsince (?P<start>{TIME})", re.MULTILINE)
 FROM_TO = re.compile(rf"(?:It lasted from|down from|From) (?P<start>{TIME}) to (?P<end>{TIME})")
-BACK_AFTER = re.compile(rf"(?:back after|was down for|were down for) (?P<length>{DURATION})")
-FIRST_FAILURE = re.compile(rf"first failure was at (?P<start>{TIME})")
+BACK_AFTER = re.compile(rf"(?:back after(?: at most)?|was down for|were down for) (?P<length>{DURATION})")
 COST = re.compile(rf"Cost(?: so far)?:?\s+(?:(?P<service>[a-z]+) )?down (?P<length>{DURATION})")
 
 
@@ -44,7 +45,15 @@ class Lasted:
     start: float
     end: float
     seconds: float | None
-    first_failure_at: float | None
+
+
+@dataclass(frozen=True)
+class Recovered:
+    """A service's outage was over at ``end``."""
+
+    words: str
+    services: frozenset[str]
+    end: float
 
 
 @dataclass(frozen=True)
@@ -56,7 +65,7 @@ class Cost:
     seconds: float
 
 
-Statement = Since | Lasted | Cost
+Statement = Since | Lasted | Recovered | Cost
 
 
 def statements_in(world: World, message: Message) -> Iterator[Statement]:
@@ -70,26 +79,23 @@ def statements_in(world: World, message: Message) -> Iterator[Statement]:
         return _time_in(world, words, near=message.at)
 
     for found in SINCE.finditer(text):
+        yield Since(found[0], named, at(found["start"]), seconds_in(found["length"]), is_again=bool(found["again"]))
+    for found in WORSE_SINCE.finditer(text):
         yield Since(
-            found[0],
-            named,
-            at(found["start"]),
-            seconds_in(found["length"]),
-            is_again="again" in found["how"],
-            is_everywhere="everywhere" in found["how"],
+            found[0], named & {found["service"]}, at(found["start"]), seconds_in(found["length"]), is_everywhere=True
         )
+    for found in ROW_RECOVERED.finditer(text):
+        yield Recovered(found[0], named & {found["service"]}, at(found["end"]))
     for found in ROW_SINCE.finditer(text):
         yield Since(found[0], named & {found["service"]}, at(found["start"]))
     if found := FROM_TO.search(text):
         length = BACK_AFTER.search(title)
-        first = FIRST_FAILURE.search(text)
         yield Lasted(
             found[0],
             named,
             at(found["start"]),
             at(found["end"]),
             seconds=seconds_in(length["length"]) if length else None,
-            first_failure_at=at(first["start"]) if first else None,
         )
     if found := COST.search(text):
         services = frozenset([found["service"]]) if found["service"] else named

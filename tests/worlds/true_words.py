@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from tests.worlds.allowances import Allowance
 from tests.worlds.downtime import charged_seconds, is_measurable, runs_in
 from tests.worlds.messages import Message, texts_at_alertmanager
-from tests.worlds.statements import Cost, Lasted, Since, Statement, statements_in
+from tests.worlds.statements import Cost, Lasted, Recovered, Since, Statement, statements_in
 from tests.worlds.truth import Span, Truth, Violation
-from tests.worlds.world import CLOCK_STEPS, Destination, Event, Service
+from tests.worlds.world import CLOCK_STEPS, OUTAGES, Destination, Event, Service
 
 ROUNDING = Allowance.ROUNDING.seconds
 PRINTING = Allowance.PRINTED_TIME.seconds
@@ -49,8 +49,10 @@ class _FactCheck:
                 yield from self._state(since)
             case Lasted() as lasted:
                 yield from self._start_of_ended_outage(lasted)
-                yield from self._end(lasted)
+                yield from self._end(lasted.end)
                 yield from self._length(lasted)
+            case Recovered() as recovered:
+                yield from self._end(recovered.end)
             case Cost() as cost:
                 yield from self._cost(cost)
 
@@ -69,12 +71,12 @@ class _FactCheck:
 
     def _start_of_open_outage(self, since: Since) -> list[Violation]:
         """It is the start of the current outage, not that of an earlier one from which the service has recovered."""
-        truth = self.truth
         starts = []
         for service in self.services:
-            starts += self._starts(service, self.written_from)
             if since.is_everywhere:
-                starts += [_start_of(truth, service, worse) for worse in truth.worsenings(service, self.message.at)]
+                starts += self._starts_everywhere(service)
+            else:
+                starts += self._starts(service, self.written_from)
         return self._check_within(since.start, starts, "true_start")
 
     def _start_of_ended_outage(self, lasted: Lasted) -> list[Violation]:
@@ -89,18 +91,23 @@ class _FactCheck:
         starts = [_start_of(truth, service, failure) for failure in failures]
         return starts + self._new_starts_by_hand(service)
 
+    def _starts_everywhere(self, service: Service) -> list[Span]:
+        """Return the times at which a check went down at all of its addresses."""
+        outages = [each for each in self.truth.world.happenings(OUTAGES, service.name) if each.at < self.message.at]
+        return [_start_of(self.truth, service, each) for each in outages if each.checks_down_everywhere(service)]
+
     def _new_starts_by_hand(self, service: Service) -> list[Span]:
         resolves = self.truth.acts_on(service, "resolve", until=self.message.at)
         self.truth.allows(Allowance.RESOLVED_BY_HAND, resolves)
         return [(act.at - service.within, self.truth.after(act.at, service.every)) for act in resolves]
 
-    def _end(self, lasted: Lasted) -> list[Violation]:
+    def _end(self, end: float) -> list[Violation]:
         ends = [
             _end_of(self.truth, service, failure)
             for service in self.services
             for failure in _current_failures(self.truth, service, self.written_from, self.message.at)
         ]
-        return self._check_within(lasted.end, ends, "true_end")
+        return self._check_within(end, ends, "true_end")
 
     # --- Durations ---
 

@@ -177,10 +177,10 @@ class Truth:
             if later.at <= until and later.checks_down_everywhere(service) - earlier.checks_down_everywhere(service)
         ]
 
-    def first_sign_of(self, service: Service, worse: Event) -> float:
-        """Return the time of the first request that failed in a worsening. Nobody can know of it before."""
+    def first_sign_of(self, service: Service, outage: Event) -> float:
+        """Return the time of the first request that failed in an outage. Nobody can know of it before."""
         hits = (hit for hit in self.record.hits if hit.service == service.name and hit.answer != "ok")
-        return next((hit.at for hit in hits if hit.at >= worse.at), worse.at)
+        return next((hit.at for hit in hits if hit.at >= outage.at), outage.at)
 
     def needed_by(self, service: Service) -> list[Service]:
         """Return the services that one needs, also through others."""

@@ -127,7 +127,7 @@ class Event:
     With ``only``, it names just the ``check``, the ``address`` or the ``zone`` of the subject's first target.
 
     An outage may spare the extra check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
-    planned probes: ``one_in`` has that number for each location.
+    planned probes: ``one_in`` has that number for each location. A ``move`` gives its service to another ``team``.
     """
 
     at: float
@@ -147,6 +147,7 @@ class Event:
     only: str = ""
     spared_addresses: int = 0
     one_in: tuple[int, ...] = ()
+    team: str = ""
 
     @property
     def end(self) -> float:
@@ -169,6 +170,7 @@ class Event:
         text = STORY[self.kind].format(
             self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location
         )
+        text += f" to team {self.team}" if self.team else ""
         text += ", but not its extra check" if self.spares_extra_check else ""
         text += f", but not at {self.spared_addresses} of its addresses" if self.spared_addresses else ""
         text += f": by location, one in {self.one_in}" if self.one_in else ""
@@ -204,6 +206,7 @@ STORY = {
     "add": "a reload adds {}",
     "remove": "a reload removes {}",
     "change": "a reload changes {}",
+    "move": "a reload moves {}",
     "kill": "{} is killed, and away for {}",
     "restart": "{} is stopped, and away for {}",
     "pause": "{} is paused for {}",
@@ -223,7 +226,7 @@ MUTES = ("silence", "maintenance")
 INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
 OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute", "acknowledge_in_pager")
 """What people do."""
-RELOADS = ("add", "remove", "change")
+RELOADS = ("add", "remove", "change", "move")
 PAUSES = ("pause", "throttle")
 CLOCK_STEPS = ("clock", "clock_ahead")
 
@@ -277,7 +280,9 @@ class World:
         """Return the services in the file after these reloads. One that a reload adds is not there before."""
         absent = {event.subject for event in self.events if event.kind == "add" and event not in edits}
         absent |= {event.subject for event in edits if event.kind == "remove"}
-        return [service for service in self.services if service.name not in absent]
+        new_teams = {event.subject: event.team for event in edits if event.kind == "move"}
+        services = [replace(each, team=new_teams.get(each.name, each.team)) for each in self.services]
+        return [service for service in services if service.name not in absent]
 
     def without_service(self, name: str) -> "World":
         """Return the world without a service and its events."""
@@ -291,6 +296,7 @@ class World:
     def without_destination(self, name: str) -> "World":
         """Return the world without a destination and its events, and without a team that had no other."""
         left = {each.team for each in self.destinations if each.name != name}
+        left |= {team.name for team in self.teams} - {each.team for each in self.destinations}
         teams = [
             replace(each, escalate=tuple(step for step in each.escalate if step[1] in left)) for each in self.teams
         ]
