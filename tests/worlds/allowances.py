@@ -37,6 +37,7 @@ class Allowance(Enum):
     RESTORE_FORGETS = "A restore loses what happened since its backup: results, acknowledgements and sent messages."
     RESOLVED_BY_HAND = "After an operator has resolved an outage, it pages as a new one."
     UNSURE_DELIVERY = "A message whose response was lost, or that was under way in a crash, is sent again."
+    PAGERDUTY_DOES_NOT_ANSWER = "If PagerDuty cannot say who has a page, a needless escalation is better than none."
     EXPIRED_ALERT = "Alertmanager drops an alert that it was not sent for four minutes, and then gets it anew."
 
     # --- All-clears ---
@@ -51,6 +52,7 @@ class Allowance(Enum):
     UNCONFIRMED_RECOVERY = (
         "A failure that comes before a recovery is confirmed continues the outage, and has its start."
     )
+    SHARE_NOT_YET_KNOWN = "Until each address has been probed, the cost so far may count an outage as total."
     TIMES_OF_TWO_CLOCKS = "After a step of the clock, no time of day is right both for before it and for after it."
 
     # --- Downtime ---

@@ -20,7 +20,7 @@ RULES = (
     # Needless messages.
     *("needless_not_theirs", "needless_muted", "needless_blip", "needless_acknowledged", "needless_return"),
     *("needless_reminder", "needless_recovered", "needless_early", "needless_fallback", "needless_repeated"),
-    *("needless_separate", "one_page_after_mute", "duplicate"),
+    *("needless_separate", "one_page_after_mute", "pagerduty_is_asked", "duplicate"),
     # The requests that destinations get.
     *("stray_resolve", "ticket_key", "acknowledged_for_all", "destination_retry_after"),
     "alertmanager_page",

@@ -5,7 +5,7 @@ from random import Random
 
 from tests.worlds.reach import FOLLOW_SECONDS
 from tests.worlds.small_worlds import Plot, lasting_outage, mute_for, seconds_to_page, with_events, with_service
-from tests.worlds.world import Event, Service, Team, World
+from tests.worlds.world import API_TROUBLES, KINDS, Destination, Event, Service, Team, World
 
 
 def _with_follower(world: World, cause: Service) -> tuple[World, Service]:
@@ -85,10 +85,43 @@ def _moved_in_a_mute(rng: Random, world: World, at: float) -> World:
     return with_events(with_service(with_service(world, moved), staying), mute, outage, move)
 
 
+def _taken_in_pagerduty(rng: Random, world: World, at: float) -> World:
+    """Somebody acknowledges a page in PagerDuty before its escalation. The API may be slow or failing.
+
+    Another team may share the incident, or the outage may get worse afterwards.
+    """
+    service, other = world.services[:2]
+    world = _with_pagerduty_and_manager(rng, world)
+    lead = seconds_to_page(service)
+    taken_at = at + lead + rng.uniform(3, 20)
+    outage = Event(at, "error", service.name, lead + world.escalation + 60)
+    events = [outage]
+    match rng.choice(["alone", "shared", "worse"]):
+        case "shared":
+            world = with_service(world, replace(other, address=service.address))
+            events.append(replace(outage, subject=other.name))
+        case "worse":
+            world = with_service(world, replace(service, has_extra_check=True))
+            narrow = replace(outage, seconds=round(taken_at - at) + rng.choice([5, 45]), spares_extra_check=True)
+            events = [narrow, replace(outage, at=narrow.end, seconds=outage.seconds + 90)]
+    if rng.random() < 0.5:
+        seconds = rng.choice([15, outage.seconds])
+        events.append(Event(taken_at - 5, rng.choice(API_TROUBLES), f"{service.team}-pagerduty", seconds))
+    return with_events(world, *events, Event(taken_at, "acknowledge_in_pager", service.name))
+
+
+def _with_pagerduty_and_manager(rng: Random, world: World) -> World:
+    chats = [each for each in world.destinations if each.team and not each.is_pager]
+    pagers = [Destination(f"{chat.team}-pagerduty", "pagerduty", chat.team, has_api_key=True) for chat in chats]
+    manager = Destination("manager", rng.choice(KINDS), None, takes_tickets=False)
+    return replace(world, destinations=(*chats, *pagers, manager), escalation=rng.choice([28, 50, 50]))
+
+
 COVERING_PLOTS: dict[Plot, float] = {
     _narrow_cause: 1,
     _old_cause: 1,
     _narrowing_cause: 1,
     _released_together: 3,
-    _moved_in_a_mute: 2,
+    _moved_in_a_mute: 1.5,
+    _taken_in_pagerduty: 3,
 }

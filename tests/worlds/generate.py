@@ -25,7 +25,14 @@ def generate(seed: int) -> World:
     """Return the world of a seed. Two in five use ``teams``, which changes none of their events."""
     world, rng = _without_teams(seed), Random(f"teams {seed}")
     world = _with_group_intervals(Random(f"Alertmanager {seed}"), world)
+    if Random(f"PagerDuty {seed}").random() < 0.5:
+        world = _with_api_keys(world)
     return with_teams(rng, world) if rng.random() < 0.4 and not world.teams else world
+
+
+def _with_api_keys(world: World) -> World:
+    destinations = (replace(each, has_api_key=each.kind == "pagerduty") for each in world.destinations)
+    return replace(world, destinations=tuple(destinations))
 
 
 def _with_group_intervals(rng: Random, world: World) -> World:

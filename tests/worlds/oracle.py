@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from tests.worlds.all_clears import wrong_all_clears
 from tests.worlds.allowances import Allowance
+from tests.worlds.asking_pagerduty import ignored_acknowledgements
 from tests.worlds.blips import missing_pages_for_blips
 from tests.worlds.broken_destinations import wrong_news_of_broken_destinations
 from tests.worlds.downtime import wrong_downtime
@@ -54,6 +55,7 @@ def examine(record: Record) -> Verdict:
     violations += missing_pages_for_blips(truth)
     violations += missing_tickets(truth)
     violations += wrong_news_of_broken_destinations(truth)
+    violations += ignored_acknowledgements(truth)
     violations += wrong_probes(truth)
     violations += wrong_downtime(truth)
     for destination in record.world.destinations:

@@ -395,10 +395,11 @@ class _OwedMessages:
         """Whoever was paged for an incident of one service hears that it is acknowledged. Alertmanager cannot."""
         truth = self.truth
         for act in truth.acts_on(self.service, "acknowledge", spell.since, spell.until)[:1]:
-            if not truth.is_surely_acknowledged(self.service, self.outage, act.at):
+            known_at = truth.known_by(act)
+            if not truth.is_surely_acknowledged(self.service, self.outage, known_at):
                 continue
             for destination in (self.destination, *self._escalation_targets()):
-                by = truth.delivered_by(destination, act.at)
+                by = truth.delivered_by(destination, known_at)
                 messages = [each for each in truth.messages[destination.name] if self.began_at <= each.at <= by]
                 named = {name for each in messages if each.incident == act.incident for name in each.failing}
                 was_paged = truth.naming(destination, self.service, self.outage.at, act.at - 1)

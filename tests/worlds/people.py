@@ -21,9 +21,7 @@ class People:
     async def operate(self, event: Event) -> None:
         """Do what an event says."""
         await self._engine.is_reachable()
-        if event.kind == "acknowledge_in_pager":
-            self._record.acts.append(Act(self._now(), event.kind, self._now(), services=frozenset([event.subject])))
-        elif event.kind in INCIDENT_ACTIONS:
+        if event.kind in INCIDENT_ACTIONS:
             await self._act_on_incident(event)
         elif event.kind == "maintenance":
             await self._add_window(event)

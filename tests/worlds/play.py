@@ -14,6 +14,7 @@ from fivenines.practice.simulated_store.loop import STARTS_AT
 from tests.worlds.engine import posts_go_to
 from tests.worlds.installation import Installation
 from tests.worlds.jobs import Job
+from tests.worlds.pagerduty_api import PagerDutyAccount
 from tests.worlds.people import People, follow_moves
 from tests.worlds.probing import healthy_machine
 from tests.worlds.processes import PausableLoop
@@ -35,6 +36,7 @@ def play(world: World) -> Record:
         stack.enter_context(patched_clocks(runner.get_loop().time, run.clock))
         stack.enter_context(patch("secrets.token_bytes", random.Random(f"keys {world.seed}").randbytes))
         stack.enter_context(run.services.listening())
+        stack.enter_context(run.pagerduty.listening())
         stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
@@ -61,6 +63,7 @@ class _Run:
         self.world, self.record, self._loop = world, Record(world), loop
         self._set_back = 0.0
         self.services = Services(self.record, self.now)
+        self.pagerduty = PagerDutyAccount(self.record, self.now)
         self._delivering = asyncio.Event()
 
     def now(self) -> float:
@@ -101,6 +104,7 @@ class _Run:
             self.record.refusals.append(Refusal(at, name, retry_after, body))
             return int(absence.kind), retry_after
         self.record.requests.append(Request(at, name, body, self.clock(), is_answered=absence is None))
+        self.pagerduty.take(self.record.requests[-1])
         self._delivering.set()
         await asyncio.sleep(TIMEOUT_SECONDS if absence else NETWORK_SECONDS)
         return None if absence else 200, 0.0
@@ -113,6 +117,8 @@ class _Run:
         if event.kind in CLOCK_STEPS:
             self._set_back += event.seconds if event.kind == "clock" else -event.seconds
             self.record.acts.append(Act(self.now(), event.kind, self.now()))
+        elif event.kind == "acknowledge_in_pager":
+            self.pagerduty.acknowledge(event.subject)
         elif event.kind in OPERATIONS:
             await self._people.operate(event)
         else:

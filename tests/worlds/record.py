@@ -55,6 +55,7 @@ class Act(NamedTuple):
     canary of a ``location`` has a kind that begins with ``canary_``. A reload has ``edited`` a service.
     A maintenance window may be ``is_excluded`` from uptime. A mute ``is_outgrown`` if it ends here because the outage
     spreads beyond its scope. One that was given to a ``team`` follows that team's services.
+    An acknowledgement has a ``pager`` if it was given there, so that fivenines has to ask for it.
     """
 
     at: float
@@ -68,6 +69,7 @@ class Act(NamedTuple):
     is_excluded: bool = False
     is_outgrown: bool = False
     team: str = ""
+    pager: str = ""
 
 
 class Downtime(NamedTuple):

@@ -65,6 +65,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     for each in world.destinations:
         details = [each.kind, f"for {each.team}" if each.team else "", each.fallback and f"fallback {each.fallback}"]
         details += [each.group_seconds and f"groups for {each.group_seconds} s", each.takes_tickets and "tickets too"]
+        details += [each.has_api_key and "with an API key"]
         details += [each.kind == "alertmanager" and f"group_interval {each.group_interval} s"]
         lines.append(f"  {each.name}: {', '.join(filter(None, details))}")
     for team in world.teams:

@@ -138,7 +138,12 @@ class _FactCheck:
         if "back after" in message.text and outages[-1].end < self.written_from:
             known_until = self.written_from
         least, _ = charged_seconds(truth, service, since, known_until)
-        _, most = charged_seconds(truth, service, 0.0, message.at)
+        is_sampled = truth.allows(Allowance.SAMPLED_FAILURES, truth.may_be_intermittent(service, message.at))
+        _, most = charged_seconds(truth, service, 0.0, message.at + (service.every if is_sampled else 0))
+        began_at = truth.first_sign_of(service, outages[-1])
+        is_young = self.written_from < began_at + service.every
+        if truth.allows(Allowance.SHARE_NOT_YET_KNOWN, service.addresses > 1 and is_young):
+            most = max(most, message.at - began_at)
         return self._check_within(cost.seconds, [(least - _left_out_of(cost.seconds), most)], "true_cost")
 
     # --- States ---

@@ -12,6 +12,7 @@ from tests.worlds.messages import NOBODY, Message, read_messages
 from tests.worlds.record import Act, Hit, Record
 from tests.worlds.world import (
     ABSENCES,
+    API_FAILURES,
     CLOCK_STEPS,
     CONDITIONS,
     FIRST_TARGET,
@@ -48,6 +49,8 @@ JOB_EXCUSED_AFTER = 15.0
 """A job's run is excused if the engine was off for longer."""
 MAX_EXCUSED_PERIODS = 2
 """Excuses end once the engine has listened in vain for so many of a job's periods."""
+ASK_PAGERDUTY = 30.0
+"""PagerDuty is asked this often who has acknowledged a page."""
 MAX_FOLLOWER_WAIT = 180.0
 """In a window, a page waits at most this long for a result of the service that it needs."""
 
@@ -474,7 +477,24 @@ class Truth:
     def acknowledgements(self, service: Service, since: float, until: float) -> list[Act]:
         """Return those that may still hold at ``until``. One ends when the outage spreads beyond a mute."""
         spreads = [act.end for act in self.mutes(service) if act.is_outgrown and act.end <= until]
-        return self.acts_on(service, "acknowledge", max([since, *spreads]), until)
+        acts = self.acts_on(service, "acknowledge", max([since, *spreads]), until)
+        return [act for act in acts if self._may_be_known(act, until)]
+
+    def _may_be_known(self, acknowledgement: Act, at: float) -> bool:
+        """Return False if it was given in a pager whose API has failed ever since."""
+        failures = self.world.happenings(API_FAILURES, acknowledgement.pager)
+        return not any(each.at + SLACK < acknowledgement.at and at < each.end for each in failures)
+
+    def known_by(self, acknowledgement: Act) -> float:
+        """Return the time by which fivenines knows of an acknowledgement."""
+        if not acknowledgement.pager:
+            return acknowledgement.at
+        spans = self._disturbances(self.destinations[acknowledgement.pager]) + self.api_failures(acknowledgement.pager)
+        return self._stretched(self._start_of_calm(acknowledgement.at, ASK_PAGERDUTY, spans), ASK_PAGERDUTY + SLACK)
+
+    def api_failures(self, pager: str) -> list[Span]:
+        """Return the times in which questions to a pager failed. One that hangs does so a little later."""
+        return [(each.at, each.end + SLACK) for each in self.world.happenings(API_FAILURES, pager)]
 
     def edits(self, service: Service, kind: str, since: float = -inf, until: float = inf) -> list[Act]:
         """Return the reloads that did this to a service."""
@@ -550,6 +570,7 @@ class Truth:
         """Return whether its own team acknowledged an outage by then, after all of its destinations were paged."""
         return not service.needs and any(
             service.name in act.services
+            and self.known_by(act) <= by
             and not self.acts(("restore",), act.at, by)
             and all(self.page_due(service, worse.at) + service.every < act.at for worse in self.worsenings(service, by))
             and len({self.services[name].team for name in act.services | act.others}) == 1

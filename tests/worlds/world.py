@@ -83,6 +83,7 @@ class Destination:
 
     ``group_seconds`` is a setting of fivenines for a chat. ``group_interval`` is Alertmanager's own.
     It ``takes_unrouted`` pages if the manual says that a page which matches no route comes here.
+    If PagerDuty ``has_api_key``, fivenines can ask it who has acknowledged.
     """
 
     name: str
@@ -93,6 +94,7 @@ class Destination:
     group_seconds: int = 0
     group_interval: int = 30
     takes_unrouted: bool = False
+    has_api_key: bool = False
 
     @property
     def is_pager(self) -> bool:
@@ -194,6 +196,10 @@ STORY = {
     "429": "{} answers 429 with Retry-After for {}",
     "404": "{} rejects everything with 404 for {}",
     "stall": "{} takes messages and does not answer for {}",
+    "api_slow": "the API of {} answers slowly for {}",
+    "api_hang": "the API of {} does not answer for {}",
+    "api_500": "the API of {} answers 500 for {}",
+    "api_429": "the API of {} answers 429 for {}",
     "acknowledge": "somebody acknowledges the page about {}",
     "acknowledge_own": "somebody acknowledges {}, and no other service of its incident",
     "acknowledge_in_pager": "somebody acknowledges the alerts about {} in PagerDuty only",
@@ -220,12 +226,14 @@ STORY = {
 OUTAGES = ("error", "hang", "last_gasp", "busy", "flaky")
 ABSENCES = ("503", "429", "404", "stall")
 """The ways in which a destination takes no messages."""
-CONDITIONS = (*OUTAGES, *ABSENCES, "cut", "stuck")
+API_FAILURES = ("api_hang", "api_500", "api_429")
+API_TROUBLES = (*API_FAILURES, "api_slow")
+CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
 MUTES = ("silence", "maintenance")
 INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
-OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute", "acknowledge_in_pager")
-"""What people do."""
+OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute")
+"""What people do in fivenines."""
 RELOADS = ("add", "remove", "change", "move")
 PAUSES = ("pause", "throttle")
 CLOCK_STEPS = ("clock", "clock_ahead")
@@ -379,6 +387,8 @@ def _address_settings(destination: Destination, folder: Path) -> dict:
     addresses = {"slack": {"url_file": str(secret)}, "pagerduty": {"url": url, "routing_key_file": str(secret)}}
     settings = addresses.get(destination.kind, {"url": url})
     settings["severities"] = ["page", "ticket"] if destination.takes_tickets else ["page"]
+    if destination.has_api_key:
+        settings |= {"api_key": "key-of-the-rest-api", "api_url": url}
     if destination.fallback:
         settings |= {"fallback": destination.fallback, "fallback_after_seconds": FALLBACK_SECONDS}
     return settings | ({"group_seconds": destination.group_seconds} if destination.group_seconds else {})
