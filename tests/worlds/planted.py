@@ -39,7 +39,7 @@ FAULTS = {
         'if open_report and alert.phase == "ended" and not alert.muted_by:',
     ),
     "any_acknowledgement_stops_an_escalation": Fault(
-        "cfa.delivery.owed:_unacknowledged_services",
+        "cfa.delivery.owed:_unacknowledged_pages",
         "not alert.is_acknowledged",
         "not any(each.is_acknowledged for each in tracked.alerts.values())",
     ),

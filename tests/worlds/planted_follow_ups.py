@@ -4,7 +4,7 @@ from tests.worlds.planted import Fault
 
 FAULTS = {
     "a_reminder_postpones_an_escalation": Fault(
-        "cfa.delivery.owed:_unacknowledged_services",
+        "cfa.delivery.owed:_unacknowledged_pages",
         "told.at <= paged_by",
         "max(told.at, told.reminded_at) <= paged_by",
     ),

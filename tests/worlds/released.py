@@ -44,6 +44,8 @@ def _is_held_back(truth: Truth, service: Service, mute: Act) -> bool:
     outages = truth.outages(service)
     if len(outages) != 1 or truth.worsenings(service) or truth.is_flaky(service):
         return False
+    if mute.services.isdisjoint(each.name for each in (service, *truth.needed_by(service))):
+        return False
     is_last_mute = max((each.end for each in truth.mutes(service)), default=None) == mute.end
     is_due_in_mute = truth.page_due(service, outages[0].at) < mute.end < outages[0].end
     return is_last_mute and is_due_in_mute and truth.is_muted_from_start(service, outages[0], mute.end - 2)

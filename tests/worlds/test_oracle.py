@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from tests.worlds.oracle import judge
-from tests.worlds.record import Act, Hit, Record, Request
+from tests.worlds.record import Act, Hit, Record, Refusal, Request
 from tests.worlds.world import EPOCH, Destination, Event, Service, Team, World
 
 OAK, ELM = Service("oak"), Service("elm")
@@ -42,10 +42,10 @@ def act(at, kind, seconds=0):
 
 def broken(*story, services=(OAK, ELM), destinations=(CHAT,), **settings):
     """Return the rules that a story of events, acts and requests breaks. It may leave out all probes."""
-    kinds = Event, Act, Request, Hit
-    events, acts, requests, hits = (sorted(each for each in story if type(each) is kind) for kind in kinds)
+    kinds = Event, Act, Request, Hit, Refusal
+    events, acts, requests, hits, refusals = (sorted(each for each in story if type(each) is kind) for kind in kinds)
     world = World(services, destinations, tuple(events), **settings)
-    rules = {violation.rule for violation in judge(Record(world, requests, acts, hits))}
+    rules = {violation.rule for violation in judge(Record(world, requests, acts, hits, refusals=refusals))}
     return rules if hits else rules - {"first_probe"}
 
 
@@ -349,3 +349,28 @@ def test_only_a_return_that_it_names_keeps_a_pagers_alert_open():
 def test_an_alert_that_a_restore_brings_back_ends_after_another_recovery(ends_at, rules):
     story = (*TRIGGERED, Act(100, "backup", 100), Act(167, "restore", 170), pager(170.1, "trigger", "PAGE oak"))
     assert broken(*story, pager(ends_at, "resolve"), destinations=(PAGER,)) == rules
+
+
+def test_a_resolve_without_an_alert_needs_a_failed_trigger_with_its_key():
+    def refused(key):
+        return Refusal(5, "pager", body=pager(5, "trigger", key=key).body)
+
+    story = (*TRIGGERED, pager(10, "resolve", key="i-0"))
+    assert broken(*story, refused("i-0"), destinations=(PAGER,)) == set()
+    assert broken(*story, refused("i-9"), destinations=(PAGER,)) == {"stray_resolve"}
+
+
+@pytest.mark.parametrize(
+    ("at", "words", "rules"),
+    [
+        (60, "Down since 09:00:22 UTC (38 s)", set()),
+        (60, "Down since 09:00:10 UTC (50 s)", {"true_start"}),
+        (60, "oak has been down everywhere since 09:00:50 UTC (10 s)", {"true_start"}),
+        (60, "oak  HTTP 500, since 09:00:50 UTC", {"true_start"}),
+        (60, "Failing since 09:00:22 UTC (6 s)", {"true_duration"}),
+        (60, "Down again since 09:00:22 UTC (38 s)", {"true_state"}),
+        (290, "Down since 09:00:22 UTC (4 min 28 s)", {"true_state"}),
+    ],
+)
+def test_an_update_says_what_is_true(at, words, rules):
+    assert broken(*PAGED, chat(at, f"UPDATE oak\n{words}.")) == rules

@@ -138,13 +138,21 @@ class _FactCheck:
         if "back after" in message.text and outages[-1].end < self.written_from:
             known_until = self.written_from
         least, _ = charged_seconds(truth, service, since, known_until)
-        is_sampled = truth.allows(Allowance.SAMPLED_FAILURES, truth.may_be_intermittent(service, message.at))
-        _, most = charged_seconds(truth, service, 0.0, message.at + (service.every if is_sampled else 0))
-        began_at = truth.first_sign_of(service, outages[-1])
+        _, most = charged_seconds(truth, service, 0.0, message.at)
+        if "so far" in cost.words:
+            most += self._seconds_taken_back_later(service, outages[-1])
+        return self._check_within(cost.seconds, [(least - _left_out_of(cost.seconds), most)], "true_cost")
+
+    def _seconds_taken_back_later(self, service: Service, outage: Event) -> float:
+        """Return how much more uptime may charge during an outage than once it is over."""
+        truth = self.truth
+        if truth.allows(Allowance.SAMPLED_FAILURES, truth.may_be_intermittent(service, self.message.at)):
+            return service.every
+        began_at = truth.first_sign_of(service, outage)
         is_young = self.written_from < began_at + service.every
         if truth.allows(Allowance.SHARE_NOT_YET_KNOWN, service.addresses > 1 and is_young):
-            most = max(most, message.at - began_at)
-        return self._check_within(cost.seconds, [(least - _left_out_of(cost.seconds), most)], "true_cost")
+            return self.message.at - began_at
+        return 0.0
 
     # --- States ---
 

@@ -1,0 +1,16 @@
+"""Faults to plant in the times and costs that messages state."""
+
+from tests.worlds.planted import Fault
+
+FAULTS = {
+    "a_second_return_has_its_own_start": Fault(
+        "cfa.messages.description:latest_start",
+        "max(since, part.returns.since)",
+        "since",
+    ),
+    "unwatched_time_costs_nothing": Fault(
+        "cfa.detectors.checks.alert_figures:_downtime_seconds",
+        "length(clip(watched, part.start, part.end))",
+        "(part.end - part.start)",
+    ),
+}
