@@ -93,8 +93,13 @@ class _FactCheck:
 
     def _starts_everywhere(self, service: Service) -> list[Span]:
         """Return the times at which a check went down at all of its addresses."""
-        outages = [each for each in self.truth.world.happenings(OUTAGES, service.name) if each.at < self.message.at]
-        return [_start_of(self.truth, service, each) for each in outages if each.checks_down_everywhere(service)]
+        truth = self.truth
+        starts = []
+        for outage in truth.world.happenings(OUTAGES, service.name):
+            if outage.at < self.message.at and outage.checks_down_everywhere(service):
+                probes = 2 if outage.kind == "last_gasp" else 1
+                starts.append((outage.at - truth.lateness(), truth.after(outage.at, probes * service.every)))
+        return starts
 
     def _new_starts_by_hand(self, service: Service) -> list[Span]:
         resolves = self.truth.acts_on(service, "resolve", until=self.message.at)
@@ -201,9 +206,11 @@ def _current_failures(truth: Truth, service: Service, known_at: float, before: f
 
 def _start_of(truth: Truth, service: Service, failure: Event) -> Span:
     """Return the earliest and the latest time for the start of a failure, which is its first failed request."""
-    firsts = [failed[0].at for failed, _ in runs_in(truth, service, failure) if failed]
+    firsts: dict[str, float] = {}
+    for hit in sorted(failed[0] for failed, _ in runs_in(truth, service, failure) if failed):
+        firsts.setdefault(hit.location, hit.at)
     if firsts and is_measurable(truth, service, failure):
-        return min(firsts), max(firsts) + ROUNDING
+        return min(firsts.values()), max(firsts.values()) + ROUNDING
     return failure.at - truth.lateness(), min(failure.end, truth.page_due(service, failure.at))
 
 

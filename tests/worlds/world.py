@@ -342,8 +342,8 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
     zones = [f"az{number + 1}" for number in range(world.locations)]
     path = folder / "fivenines.yaml"
     canary = {"zones": zones, "hosts_per_zone": 1, "path_hops": _zones_of_addresses(configured, zones)}
-    content = {"services": services, "canary": canary, "cfa": cfa}
-    path.write_text(json.dumps(content | ({"teams": teams, "time_zone": world.time_zone} if teams else {})))
+    content = {"services": services, "canary": canary, "cfa": cfa, "time_zone": world.time_zone}
+    path.write_text(json.dumps(content | ({"teams": teams} if teams else {})))
     return path
 
 
