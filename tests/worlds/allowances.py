@@ -53,6 +53,7 @@ class Allowance(Enum):
         "A failure that comes before a recovery is confirmed continues the outage, and has its start."
     )
     SHARE_NOT_YET_KNOWN = "Until each address has been probed, the cost so far may count an outage as total."
+    LAST_LOCATION_TO_RECOVER = "A ticket for one location that outlasts an outage of all may be dated from within it."
     TIMES_OF_TWO_CLOCKS = "After a step of the clock, no time of day is right both for before it and for after it."
 
     # --- Downtime ---

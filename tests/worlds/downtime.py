@@ -245,11 +245,28 @@ def _certain(truth: Truth, service: Service) -> list[Span]:
             continue
         watched = _without([(outage.at, outage.end)], unwatched)
         spans += [(start + margin, end - margin) for start, end in watched if end - start > 2 * margin]
+        for span in watched:
+            spans += _between_failures(truth, service, span)
         if is_measurable(truth, service, outage):
             spans += _without(_shortest_by_requests(truth, service, outage), unknown)
     steps = truth.world.happenings(("clock_ahead",), "")
     truth.allows(Allowance.STEP_FORWARD, steps and spans)
     return _without(spans, [(step.at - Allowance.LAST_REPORT.seconds, step.at + service.every) for step in steps])
+
+
+def _between_failures(truth: Truth, service: Service, watched: Span) -> list[Span]:
+    """Return the time in a watched part of an outage in which each location had failed, and was to fail again."""
+    since, until = watched
+    hits = [hit for hit in truth.hits(service) if since + ROUNDING < hit.at and truth.ended_by(hit) + SLACK < until]
+    if truth.may_be_intermittent(service) or any(map(truth.is_lost, hits)):
+        return []
+    away = {act.location for act in truth.acts(CANARY_ABSENCES, until, since - LAPSE)}
+    firsts = {hit.location: hit.at for hit in reversed(hits)}
+    lasts = {hit.location: hit.at for hit in hits}
+    if not hits or len(firsts.keys() | away) < truth.world.locations:
+        return []
+    start, end = max(firsts.values()) + ROUNDING, min(lasts.values()) - truth.lateness() - ROUNDING
+    return [(start, end)] if start < end else []
 
 
 def _known_until(truth: Truth) -> float:

@@ -377,11 +377,19 @@ class _OwedMessages:
                 continue
             counted_from = last.at if is_alone else max(last.at, due_at)
             by = truth.delivered_by(destination, truth.timer(counted_from, service.remind))
-            if by < spell.until and not self._is_acknowledged(self.began_at, by):
+            if by < spell.until and not self._is_acknowledged(self._latest_news_at(last.at), by):
                 later = truth.naming(destination, service, last.at + 0.001, by)
                 yield from self._demand(
                     any(each.kind in calls for each in later), "reminder", by, "reminder", destination
                 )
+
+    def _latest_news_at(self, until: float) -> float:
+        """Return when the outage began, or last got worse and paged for that. That page ends an acknowledgement."""
+        for worse in reversed(self.truth.worsenings(self.service, until)):
+            pages = filter(self._is_own_page, self._naming(worse.at, until))
+            if self.began_at < worse.at and any("worse" in page.text for page in pages):
+                return worse.at
+        return self.began_at
 
     def _announces_return(self, message: Message) -> bool:
         """Return whether a message is the first word of a return, after the destination has had the all-clear."""

@@ -89,6 +89,10 @@ class _FactCheck:
         truth = self.truth
         failures = _current_failures(truth, service, known_at, self.message.at)
         starts = [_start_of(truth, service, failure) for failure in failures]
+        outages = [(each.at, each.end) for each in failures if each.kind != "cut"]
+        is_about_location = " from az" in self.message.text.partition("\n")[0]
+        if truth.allows(Allowance.LAST_LOCATION_TO_RECOVER, is_about_location and outages):
+            starts += outages
         return starts + self._new_starts_by_hand(service)
 
     def _starts_everywhere(self, service: Service) -> list[Span]:
