@@ -17,6 +17,7 @@ from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import refusal
+from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
 from cfa.state.database import StateStore
 from dashboards.console.incident import silence_scope
@@ -51,6 +52,20 @@ def posts_go_to(receive):
         pass
 
     with patch.multiple(JsonPoster, __init__=create, post_bytes=post_bytes, close=close):
+        yield
+
+
+@contextmanager
+def questions_go_to(answer):
+    """Send the questions for PagerDuty's API to ``answer(url, query)``, which returns status, headers and body."""
+
+    async def get(_connection, url, query, _headers):
+        return Response(*await answer(url, query))
+
+    async def close(_connection):
+        pass
+
+    with patch.multiple(ApiConnection, __init__=lambda *_: None, get=get, close=close):
         yield
 
 

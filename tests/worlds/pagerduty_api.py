@@ -4,13 +4,10 @@ import asyncio
 import json
 import time
 from collections.abc import Callable, Mapping
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from unittest.mock import patch
 from urllib.parse import urlsplit
 
-from cfa.pagerduty.connection import ApiConnection, Response
 from tests.worlds.messages import NOBODY, read_messages
 from tests.worlds.record import Act, Record, Request
 from tests.worlds.world import API_TROUBLES
@@ -42,16 +39,6 @@ class PagerDutyAccount:
         self._pagers = {each.name: each for each in self._world.destinations if each.kind == "pagerduty"}
         self._incidents: list[_Incident] = []
         self._open: dict[tuple[str, str], _Incident] = {}
-
-    @contextmanager
-    def listening(self):
-        """Take the engine's questions."""
-
-        async def close(_connection):
-            pass
-
-        with patch.multiple(ApiConnection, __init__=lambda *_: None, get=self._answer, close=close):
-            yield
 
     def take(self, request: Request) -> None:
         """Apply a request that a destination has accepted, if it is an event for PagerDuty."""
@@ -87,16 +74,17 @@ class PagerDutyAccount:
                     Act(at, "acknowledge", at, shown[-1].incident, failing, own - failing, pager=name)
                 )
 
-    async def _answer(self, url: str, query: Mapping[str, str], _headers) -> Response:
+    async def answer(self, url: str, query: Mapping[str, str]) -> tuple[int, dict[str, str], bytes]:
+        """Return the status, the headers and the body of the response to a question."""
         address = urlsplit(url)
         troubles = self._world.happenings(API_TROUBLES, address.hostname.removesuffix(".example"))
         trouble = next((each.kind for each in troubles if each.at <= self._now() < each.end), "")
         await asyncio.sleep(ANSWER_SECONDS[trouble])
         if trouble == "api_500":
-            return Response(500, {}, b"")
+            return 500, {}, b""
         if trouble == "api_429":
-            return Response(429, {"ratelimit-reset": "1"}, b"")
-        return Response(200, {}, json.dumps(self._reply(address.path, query)).encode())
+            return 429, {"ratelimit-reset": "1"}, b""
+        return 200, {}, json.dumps(self._reply(address.path, query)).encode()
 
     def _reply(self, path: str, query: Mapping[str, str]) -> dict:
         if path.endswith("/alerts"):

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from fivenines.practice.simulated_store.clock_patching import patched_clocks
 from fivenines.practice.simulated_store.loop import STARTS_AT
-from tests.worlds.engine import posts_go_to
+from tests.worlds.engine import posts_go_to, questions_go_to
 from tests.worlds.installation import Installation
 from tests.worlds.jobs import Job
 from tests.worlds.pagerduty_api import PagerDutyAccount
@@ -36,7 +36,7 @@ def play(world: World) -> Record:
         stack.enter_context(patched_clocks(runner.get_loop().time, run.clock))
         stack.enter_context(patch("secrets.token_bytes", random.Random(f"keys {world.seed}").randbytes))
         stack.enter_context(run.services.listening())
-        stack.enter_context(run.pagerduty.listening())
+        stack.enter_context(questions_go_to(run.pagerduty.answer))
         stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
