@@ -54,6 +54,7 @@ class Allowance(Enum):
     )
     SHARE_NOT_YET_KNOWN = "Until each address has been probed, the cost so far may count an outage as total."
     LAST_LOCATION_TO_RECOVER = "A ticket for one location that outlasts an outage of all may be dated from within it."
+    REFRESHED_ALERT = "An open alert is sent to Alertmanager every minute, with the figures of its last message."
     TIMES_OF_TWO_CLOCKS = "After a step of the clock, no time of day is right both for before it and for after it."
 
     # --- Downtime ---

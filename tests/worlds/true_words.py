@@ -19,6 +19,7 @@ def untrue_words(truth: Truth, destination: Destination) -> Iterator[Violation]:
     messages = truth.messages[destination.name]
     if destination.kind == "alertmanager":
         messages = texts_at_alertmanager(truth.record, destination.name)
+    seen: set[Statement] = set()
     for message in messages:
         if message.is_vague or "destination" in message.incident:
             continue
@@ -27,7 +28,9 @@ def untrue_words(truth: Truth, destination: Destination) -> Iterator[Violation]:
         if truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, truth.acts(CLOCK_STEPS, until=message.at)):
             continue
         for statement in statements_in(truth.world, message):
-            yield from _FactCheck(truth, message, statement).violations()
+            if not truth.allows(Allowance.REFRESHED_ALERT, destination.kind == "alertmanager" and statement in seen):
+                yield from _FactCheck(truth, message, statement).violations()
+            seen.add(statement)
 
 
 class _FactCheck:
