@@ -30,6 +30,7 @@ from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.metrics import DeliveryMetrics
 from cfa.delivery.outbox import Outbox
+from cfa.delivery.overtaken import failing_again
 from cfa.delivery.routes import Routes
 from cfa.engine.background import BackgroundTasks, Work
 from cfa.engine.engine import Engine
@@ -188,6 +189,7 @@ async def build(
         paces, sign = build_pacers(config), (await _build_signer(config, store)).sign
         outbox = Outbox(store, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks)
         committer, engine.committer.wake = engine.committer, outbox.wake
+        outbox.failing_again = partial(failing_again, committer.planner.tracked)
         monitor = DeliveryMonitor(
             config, store, outbox, committer, clock=ports.clock, is_reading_backlog=engine.is_reading_backlog
         )

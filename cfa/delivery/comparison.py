@@ -149,7 +149,7 @@ def compare(facts: AlertFacts, now: float) -> Step:
     if facts.owed in (Owed.PAGE, Owed.UPDATE_FOR_RETURN) and (announced is None or alert.pages > announced.pages):
         return _announce(facts, announced, now)
     if announced:
-        return _follow_up(facts, announced)
+        return _follow_up(facts, announced, now)
     return Step(facts.told)
 
 
@@ -170,9 +170,12 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     origin = facts.routing.origin if facts.routing else None
 
     # The service still fails after its cause has recovered, which normally pages. But this destination already has a
-    # page for the service itself, so an update is enough.
+    # page for the service itself, so an update is enough. It is not if somebody has acknowledged that page: they were
+    # told to start with the cause, and may have gone back to sleep.
     if announced and announced.has_page and alert.reason == OUTLASTED:
-        return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
+        has_relied_on_cause = announced.stage == "acknowledged" and alert.has_outlasted_causes
+        if not has_relied_on_cause:
+            return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
 
     # Services that fail together share one page. The exception is an escalation when the shared page has been
     # acknowledged: nobody has taken this alert, so the escalation must wake somebody.
@@ -207,7 +210,7 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     return Step(facts.reported("page", now), "trigger", alert.reason)
 
 
-def _follow_up(facts: AlertFacts, told: Reported) -> Step:
+def _follow_up(facts: AlertFacts, told: Reported, now: float) -> Step:
     """Return the step for an alert that the destination has heard of, and that calls for no further page."""
     alert = facts.alert
     # An acknowledgement is reported even for a muted alert, so that whoever was woken can go back to sleep.
@@ -217,6 +220,9 @@ def _follow_up(facts: AlertFacts, told: Reported) -> Step:
     if alert.muted_by:
         return Step(told)
     if alert.changes > told.changes:
+        # The acknowledgement was for an earlier return, so this one waits for its own.
+        if alert.reason == RETURNED and told.stage == "acknowledged" and not alert.is_acknowledged:
+            told = replace(told, stage="returned", at=now)
         return Step(replace(told, changes=alert.changes, failing_at=facts.failing_at), "update", alert.reason)
     # Whoever was told to start with the database should know that somebody else is at it.
     if facts.cause_acknowledged_by not in ("", told.cause_acknowledged_by):

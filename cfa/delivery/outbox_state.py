@@ -33,6 +33,8 @@ class OutboxState:
     jitter: Callable[[], float] = random.random
     lease_seconds_left: Callable[[], float] = lambda: math.inf
     """Return for how many more seconds this engine may send, as the active engine of an active/standby pair."""
+    failing_again: Callable[[Notification], tuple[str, ...]] = lambda _: ()
+    """Returns the services that a notification calls recovered, and that have failed again since."""
     sign: Callable[[Notification], Notification] = lambda notification: notification
     """Return a notification with its acknowledgement link."""
 

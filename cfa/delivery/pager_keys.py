@@ -54,6 +54,9 @@ def change_in_pager(
         held.append(page_suffix(latest_page))
     elif action is PagerAction.OPEN_TICKET and TICKET_SUFFIX not in held:
         held.append(TICKET_SUFFIX)
+    elif action is PagerAction.LEAVE_TRACE and context.is_for_alertmanager:
+        # A trace has the labels of a first page. If the outage returns, Alertmanager notices only other labels.
+        latest_page = max(latest_page, 1)
 
     keys = _keys_before(context, steps)
     open_pages = of_pages(held)
@@ -179,8 +182,9 @@ def _entry(
     if entry := known.get(suffix):
         labels = dict(entry.labels)
         # Alertmanager takes the labels without the cause for a new alert, which it no longer inhibits.
-        if context.tracked.alerts[service].has_outlasted_causes:
-            labels.pop(CAUSE_LABEL, None)
+        is_inhibited = labels.get(CAUSE_LABEL) in keys
+        if is_inhibited and context.tracked.alerts[service].has_outlasted_causes:
+            del labels[CAUSE_LABEL]
         return PagerEntry(service, suffix, labels, is_borrowed=entry.is_borrowed and is_follower)
 
     if not context.is_for_alertmanager:

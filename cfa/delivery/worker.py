@@ -128,7 +128,8 @@ class DestinationWorker:
             # The pacer may condense several rows of an incident into one message. That message shows the state of the
             # last row, so it gets the acknowledgement link of that row.
             last_row = replace(rows[numbers[-1]], at=message.at)
-            signed.append(replace(message, link=self._outbox.sign(last_row).link))
+            link = self._outbox.sign(last_row).link
+            signed.append(replace(message, link=link, failing_again=self._outbox.failing_again(message)))
         try:
             remark = await self._send(signed, list(rows))
         except DeliveryFailed as failure:

@@ -89,8 +89,8 @@ class AlertStatus:
     """When it was restored from a backup. This is cleared once a later probe has failed."""
     causes: tuple[Cause, ...] = ()
     """The services that this one needs, and whose pages explain its failure."""
-    causes_narrowed_at: Timestamp | None = None
-    """Since when the needed services that share its page have failed too narrowly to explain its failure."""
+    unexplained_since: Timestamp | None = None
+    """Since when the needed services that share its page have worked, or failed too narrowly to explain it."""
     has_outlasted_causes: bool = False
     """True once it has gone on failing although the needed services no longer explain that."""
     known_failures: tuple[KnownFailure, ...] | None = None

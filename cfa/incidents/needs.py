@@ -183,20 +183,29 @@ class Needs:
         return replace(alert.with_page(OUTLASTED, at), has_outlasted_causes=not causes)
 
     def follow_shared_page(self, incident: Incident, alert: AlertStatus, at: float) -> AlertStatus:
-        """Return an alert with an update once it has outlasted the needed services that share its page.
+        """Return an alert with a page or an update once it has outlasted the needed services that share its page.
 
-        The page said to start with the database. If that is down in only one zone by now, its alert stays open, and
-        nothing else would turn anybody's attention to the shop. Alertmanager would even go on inhibiting it.
+        The page said to start with the database. That is no longer right once the database has recovered, or is down in
+        only one zone.
         """
         needed = self._alerts_of(self._inventory.dependencies_of(alert.service))
-        sharing = [other for other in needed if other.incident.id == incident.id and other.alert.phase == "firing"]
-        have_narrowed = bool(sharing) and all(self._has_narrowed(other) for other in sharing)
-        narrowed_at = (alert.causes_narrowed_at or at) if have_narrowed else None
-        if narrowed_at != alert.causes_narrowed_at:
-            return replace(alert, causes_narrowed_at=narrowed_at)
-        if narrowed_at is not None and self._has_outlasted(incident, alert, narrowed_at, at):
-            return replace(alert.with_change(OUTLASTED), has_outlasted_causes=True)
-        return alert
+        sharing = [other for other in needed if other.incident.id == incident.id and other.alert.has_paged]
+        still_open = [other for other in sharing if other.alert.phase != "ended"]
+        is_unexplained = bool(sharing) and all(self._has_narrowed(other) for other in still_open)
+        since = (alert.unexplained_since or at) if is_unexplained else None
+        if since != alert.unexplained_since:
+            return replace(alert, unexplained_since=since)
+        if since is None or not self._has_outlasted(incident, alert, since, at):
+            return alert
+
+        alert = replace(alert, has_outlasted_causes=True)
+        # Whoever took the shop while the database was somebody else's had nothing to do, and may be asleep again.
+        was_taken_meanwhile = alert.acknowledged_at is not None and alert.acknowledged_at < since
+        if was_taken_meanwhile and all(other.alert.acknowledged_by != alert.acknowledged_by for other in sharing):
+            return alert.with_page(OUTLASTED, at)
+        # The end of the database's alert is announced anyway. While it stays open, nothing else turns anybody's
+        # attention to the shop, and Alertmanager goes on inhibiting it.
+        return alert.with_change(OUTLASTED) if still_open else alert
 
     def _failing_causes(self, incident: Incident, alert: AlertStatus, part: AffectedService | None) -> set[str]:
         failing = set()

@@ -207,6 +207,8 @@ class Notification:
     """The entries with labels that this message ends."""
     is_from_older_release: bool = False
     """True if ``events``, ``told`` and ``held`` were inferred when it was loaded, because it was stored without them."""
+    failing_again: tuple[str, ...] = ()
+    """Its recovered services that have failed again in another incident. They are added for sending."""
     link: str = field(default="", repr=False)
     """The signed part of its acknowledgement link. It is added for sending, and never stored."""
 

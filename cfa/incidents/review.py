@@ -26,7 +26,7 @@ from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering
 from cfa.incidents.worsening import follow_failures
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.flapping import STAYS_DOWN
+from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 from fivenines_core.wire.incident import AffectedService
 
 
@@ -83,6 +83,7 @@ class Review:
         elif part and alert.has_paged and not alert.has_outlasted_causes:
             alert = self.needs.follow_shared_page(self.incident, alert, self.at)
         alert = self._confirm_restore(alert)
+        alert = self._end_acknowledgement_of_earlier_return(alert, part)
 
         failure = self._failure_to_page_for(part)
         if failure is not None and failure != alert.paged_for:
@@ -111,6 +112,12 @@ class Review:
         """Return whether somebody has acknowledged the alert during its latest return. They know that it may last."""
         returns = self.incident.returns_of(part)
         return returns is not None and alert.acknowledged_at is not None and alert.acknowledged_at >= returns.since
+
+    def _end_acknowledgement_of_earlier_return(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+        """Announce a return that has begun since the acknowledgement. Whoever gave that may think that it is over."""
+        if not alert.returns or not alert.is_acknowledged or self._is_acknowledged_return(alert, part):
+            return alert
+        return replace(alert.with_change(RETURNED), acknowledged_at=None, acknowledged_by=None)
 
     def _failure_to_page_for(self, part: AffectedService | None) -> int | None:
         """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""

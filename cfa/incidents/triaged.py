@@ -189,7 +189,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     def _current_cause(self, incident: Incident) -> str | None:
         """Return the incident's cause, unless it no longer explains any of the services that still fail with it."""
         followers = [alert for alert in self.alerts if alert.phase != "ended" and alert.service != incident.cause]
-        if followers and all(alert.has_outlasted_causes for alert in followers):
+        if incident.affected and followers and all(alert.has_outlasted_causes for alert in followers):
             return None
         return incident.cause
 

@@ -6,8 +6,9 @@ from dataclasses import replace
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import REMINDER, Change, Notification
 from cfa.messages.changes import WhatChanged, what_changed
+from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
-from cfa.messages.description import Description, Situation, latest_start
+from cfa.messages.description import Description, Situation, latest_start, some_of
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
@@ -35,6 +36,8 @@ def compose(notification: Notification, context: MessageContext) -> Message:
         notification.incident, context, notification.at, notification.reason, notification.changes
     )
     message = replace(message, lead=f"{notification.remark} {message.lead}".lstrip())
+    if notification.failing_again:
+        message = _overtaken(message, notification.failing_again, context)
     if notification.link and message.link.label == "Acknowledge":
         message = replace(
             message, link=message.link._replace(url=f"{context.console_url.rstrip('/')}/ack/{notification.link}")
@@ -43,6 +46,14 @@ def compose(notification: Notification, context: MessageContext) -> Message:
         link = context.link(message.link.label, notification.incident.id, notification.services)
         message = replace(message, link=link)
     return message if notification.incident.state == "closed" else replace(message, heading=heading(notification))
+
+
+def _overtaken(message: Message, services: Sequence[str], context: MessageContext) -> Message:
+    """Warn that the recovery of these services, which the message reports, has not lasted."""
+    names = one_line(some_of([context.inventory.title_of(service) for service in services], limit=MAX_ROWS))
+    title = f"{message.title}, but it did not last" if message.is_all_clear else message.title
+    lead = f"Failing again by now, in a newer incident: {names}. {message.lead}"
+    return replace(message, title=title, lead=lead, is_all_clear=False)
 
 
 def describe_incident(

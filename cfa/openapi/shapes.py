@@ -36,7 +36,16 @@ Invitation = _object("Invitation", name=str, role=Role, url=str, expires_at=floa
 RemovedUser = _object("RemovedUser", name=str)
 
 _Action = _object(
-    "Action", number=int, at=float, kind=str, by=str, subject=str, text=str, mute=Mute | None, services=list[str]
+    "Action",
+    number=int,
+    at=float,
+    kind=str,
+    by=str,
+    subject=str,
+    text=str,
+    mute=Mute | None,
+    services=list[str],
+    worse_since=list[str],
 )
 Actions = _object("Actions", actions=_list(_Action))
 

@@ -17,8 +17,9 @@ from cfa.delivery.destinations.refusal import describe, refusal
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.pagerduty.replies import AlertList, IncidentList, PagerDutyIncident
 from cfa.pagerduty.rules import Acknowledgement
-from cfa.pagerduty.schedule import ANSWER_SECONDS
 
+QUESTION_SECONDS = 20.0
+"""The limit for all requests of one question. An escalation waits less, but a slow answer still stops later ones."""
 MAX_RESULTS = 100
 """The most results that PagerDuty puts into one reply."""
 RATE_LIMIT_SECONDS = 60.0
@@ -54,7 +55,7 @@ class PagerDutyClient:
         """
         found = []
         try:
-            async with asyncio.timeout(ANSWER_SECONDS):
+            async with asyncio.timeout(QUESTION_SECONDS):
                 incidents = await self._incidents(key)
                 # Two teams whose services fail together get the same key, and the API searches their whole account.
                 # One team's acknowledgement must not stop the other's escalation.
@@ -64,7 +65,7 @@ class PagerDutyClient:
                     if by_people and (not may_be_of_others or await self._was_sent_to(names, incident, key)):
                         found += by_people
         except TimeoutError:
-            raise DeliveryFailed(f"no answer within {ANSWER_SECONDS:g} s") from None
+            raise DeliveryFailed(f"no answer within {QUESTION_SECONDS:g} s") from None
         return sorted(found)
 
     async def try_api_key(self) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 ASK_SECONDS = 30.0
 """The time between two questions about an unacknowledged page."""
 ANSWER_SECONDS = 5.0
-"""The time that PagerDuty has to answer."""
+"""The time for which an escalation or a reminder waits for an answer."""
 
 
 @dataclass(slots=True)

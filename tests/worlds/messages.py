@@ -39,6 +39,8 @@ class Message:
     is_vague: bool = False
     is_answered: bool = True
     remark: str = ""
+    overtaken: frozenset[str] = NOBODY
+    """The ``recovered`` services of which it says that they fail again in another incident."""
 
     def __str__(self) -> str:
         title = self.text.partition("\n")[0] or self.key
@@ -81,6 +83,8 @@ def _read(record: Record, request: Request, text: str, link: str) -> Message:
     elif is_vague:
         named = names
     is_over = kind == "resolved" or "was down for" in title or "were down for" in title
+    warning = re.search(r"Failing again by now, in a newer incident: ([^.]*)", text)
+    overtaken = names.intersection(re.findall(r"\w+", warning[1])) if warning else NOBODY
     return Message(
         request.at,
         request.destination,
@@ -88,6 +92,7 @@ def _read(record: Record, request: Request, text: str, link: str) -> Message:
         key=incident,
         failing=NOBODY if is_over else named - recovered,
         recovered=named if kind == "resolved" else recovered,
+        overtaken=overtaken,
         text=text,
         incident=incident,
         is_ticket=kind == "ticket" or "cannot reach" in title,

@@ -282,8 +282,18 @@ class _Call:
             and not truth.mutes(service, truth.decided_from(each), page.at)
             and not self._was_taken_without_this_service(each)
             and not self._has_got_worse_since(each)
+            and not self._has_outlasted_what_was_acknowledged(each)
             for each in self._earlier(service, self._outage.at)
         )
+
+    def _has_outlasted_what_was_acknowledged(self, earlier: Message) -> bool:
+        """Return whether an earlier page was acknowledged while a needed service was down, which is over by now."""
+        truth, service, page = self.truth, self.service, self.message
+        acts = truth.acts(("acknowledge", "acknowledge_in_pager"), truth.decided_from(earlier), page.at)
+        if not any(service.name in act.services | act.others for act in acts):
+            return False
+        outages = [each for needed in truth.needed_by(service) for each in truth.outages(needed, page.at)]
+        return any(self._outage.at < each.end < page.at for each in outages)
 
     def _has_got_worse_since(self, earlier: Message) -> bool:
         """Return whether a further check has been down everywhere for ``page_after`` since an earlier page."""

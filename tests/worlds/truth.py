@@ -725,7 +725,8 @@ def _beliefs(destination: Destination, messages: list[Message]) -> list[Belief]:
             if destination.is_pager:
                 is_ended = has_key and message.kind in ("resolved", "expired")
             else:
-                is_ended = belief.service in message.recovered and (has_key or not message.is_vague)
+                ends_any_outage = not message.is_vague and belief.service not in message.overtaken
+                is_ended = belief.service in message.recovered and (has_key or ends_any_outage)
             if is_ended:
                 belief.ending = message
             elif has_key and belief.service in message.failing:

@@ -200,8 +200,7 @@ class IncidentGroups:
 
     def _waits_with(self, alert: Alert, open_id: str, members: Members, at: float) -> bool:
         """Return whether an outage belongs in an incident whose page waits for the end of the same mute."""
-        triaged = self._triage.incidents.get(open_id)
-        return triaged is not None and self._held_back.may_join(alert, triaged, members.get(open_id, []), at)
+        return self._held_back.may_join(alert, open_id, members.get(open_id, []), at)
 
     def _open(
         self, alerts: list[Alert], members: Members, at: float, related: tuple[str, ...] = ()

@@ -10,7 +10,6 @@ from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.common_cause import CommonCause
 from cfa.detectors.checks.describe import affected_service
 from cfa.incidents.triage import Triage
-from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
 
 
@@ -27,13 +26,21 @@ class HeldBack:
             return set()
         return set(self._triage.mutes_covering(affected_service(alert), alert.severity, at))
 
-    def may_join(self, alert: Alert, triaged: TriagedIncident, members: Sequence[Alert], at: float) -> bool:
+    def may_join(self, alert: Alert, incident_id: str, members: Sequence[Alert], at: float) -> bool:
         """Return whether an outage belongs with an incident's open ``members``, whose pages wait for the same mute."""
-        # Once a page has gone out, the rules for joining a page apply, because its reader cannot know of this outage.
-        if triaged.paged_at is not None:
+        if not self._triage.mutes:
             return False
-        mutes_by_service = {status.service: set(status.muted_by) for status in triaged.alerts}
+        triaged = self._triage.incidents.get(incident_id)
+        # Once a page has gone out, the rules for joining a page apply, because its reader cannot know of this outage.
+        if triaged and triaged.paged_at is not None:
+            return False
+
         failing = [member for member in members if member.kind == "outage" and member.is_failing]
+        if triaged:
+            mutes_by_service = {status.service: set(status.muted_by) for status in triaged.alerts}
+        else:
+            # The incident has opened on this very batch of results, so triage has yet to apply the mutes.
+            mutes_by_service = {member.service: self._possible_mutes(member, at) for member in failing}
 
         def muted_by_any(mute_ids: set[str]) -> list[Alert]:
             return [member for member in failing if mute_ids & mutes_by_service.get(member.service, set())]
@@ -45,6 +52,10 @@ class HeldBack:
 
         under_same_mute = muted_by_any(self.own_mutes(alert, at))
         return bool(under_same_mute) and CommonCause(under_same_mute, self._inventory).is_related(alert)
+
+    def _possible_mutes(self, alert: Alert, at: float) -> set[str]:
+        windows = self._triage.needs.windows_of_needed(alert.service, self._triage.mutes, at)
+        return self.own_mutes(alert, at) | {window.id for window, _ in windows}
 
     def _is_or_needs(self, service: str, needed: str) -> bool:
         return service == needed or needed in self._inventory.dependencies_of(service)

@@ -274,7 +274,7 @@ async def test_a_hanging_api_delays_only_its_own_escalation_and_by_five_seconds(
 
 
 async def test_a_hanging_request_is_given_up(site, monkeypatch):
-    monkeypatch.setattr("cfa.pagerduty.client.ANSWER_SECONDS", 0.01)
+    monkeypatch.setattr("cfa.pagerduty.client.QUESTION_SECONDS", 0.01)
     site.account.answers.clear()
     client = PagerDutyClient(Destination(routing_key="k", **site.pager))
     with pytest.raises(DeliveryFailed, match="no answer within"):

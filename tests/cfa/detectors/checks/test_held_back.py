@@ -80,3 +80,11 @@ def test_the_team_of_the_dependants_gets_one_page_that_names_the_database(databa
     story.run(250, lambda _: True)
     assert pages(story, "team-apps-webhook") == [[*APPS, "db"]]
     assert pages(story, "db-webhook") == [["db"]]
+
+
+@pytest.mark.parametrize("dependant", ["app", "shop"])
+def test_a_database_and_its_dependant_share_an_incident_if_they_fire_on_the_same_results(dependant):
+    story = Story({"db": {}, dependant: {"needs": "db"}})
+    story.maintain("db", 30)
+    story.run(40, down("db", dependant))
+    assert [incident.services for incident in story.evaluator.incidents()] == [("db", dependant)]

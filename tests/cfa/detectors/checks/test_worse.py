@@ -226,3 +226,34 @@ def test_a_restart_does_not_renew_the_five_minutes_in_which_a_needed_service_exp
     story.run(30, down("db"))
     story.run(10, down("db", "shop"))
     assert pages(story) == [("down", 3), ("down", 493)]
+
+
+@pytest.mark.parametrize("seconds_later", [0, 30])
+@pytest.mark.parametrize("is_acknowledged", [False, True])
+def test_a_team_that_has_waited_for_anothers_database_is_woken_if_that_was_not_all(seconds_later, is_acknowledged):
+    story = Story({"db": team("platform"), "shop": {"needs": "db", "notify": PAGER}})
+    story.run(seconds_later, down("db"))
+    story.run(30, down("db", "shop"))
+    if is_acknowledged:
+        story.act("acknowledge", story.sent[0].incident.id, services=("shop",))
+    story.run(60, down("shop"))
+    assert story.to("shop-pagerduty")[-1].held == (("", ".page-2") if is_acknowledged else ("",))
+
+
+def test_whoever_has_taken_both_the_database_and_the_shop_is_not_paged_again():
+    story = Story({"db": {}, "shop": {"needs": "db"}})
+    story.run(30, down("db", "shop"))
+    acknowledge(story)
+    story.run(60, down("shop"))
+    assert pages(story) == [("down", 3)]
+
+
+def test_the_acknowledgement_of_one_return_does_not_cover_the_next():
+    story = Story({"shop": {}})
+    story.run(10, down("shop"))
+    for _ in range(2):
+        story.run(30)
+        story.run(10, down("shop"))
+        assert story.to()[-1].incident.acknowledged_by is None
+        acknowledge(story)
+    assert [reason for _, reason, _ in story.news()[2:]] == ["returned", "acknowledged"] * 2
