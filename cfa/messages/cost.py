@@ -31,7 +31,11 @@ def _downtime(situation: Situation, parts: Sequence[AffectedService]) -> str:
         return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
 
     worst = max(parts, key=lambda part: (part.downtime_seconds or 0.0) / (allowed(part) or BUDGET_SECONDS))
-    seconds = min(worst.downtime_seconds or 0.0, situation.at - (worst.since or 0.0))  # its start is rounded
+    seconds = worst.downtime_seconds or 0.0
+    # Downtime is recorded in whole seconds. That alone must not make it longer than the outage in the same message.
+    lasted = situation.at - (worst.since or 0.0)
+    if lasted < seconds <= lasted + 1:
+        seconds = lasted
     text = f"down {duration(seconds) if seconds >= 1 else 'under 1 s'}"
     if any("maintenance" in entry.reason for entry in incident.timeline):  # which may be excluded from the budget
         text += ", including any planned work"

@@ -54,8 +54,8 @@ FAULTS = {
         "False",
     ),
     "an_outage_gets_worse_before_pagerduty_is_asked": Fault(
-        "cfa.pagerduty.rules:_has_news",
-        "has_got_worse or ",
-        "",
+        "cfa.pagerduty.rules:worse_since",
+        "if alert.worse_checks]",
+        "if False]",
     ),
 }

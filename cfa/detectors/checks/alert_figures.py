@@ -37,10 +37,10 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
 
 
 def _downtime_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
-    """Return the watched downtime of an alert, and of its service's earlier alerts in the same incident."""
+    """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
     stretches = list(alert.stretches(now))
-    for start, _ in alert.earlier:
-        stretches += recorder.stretches_of(alert.service, started_at=start)
+    if alert.incident_id is not None:
+        stretches += recorder.stretches_of(alert.service, alert.incident_id, since=alert.first_began_at)
     watched = recorder.watched.of_service(alert.service, since=min((each.start for each in stretches), default=now))
     return sum(part.share * length(clip(watched, part.start, part.end)) for _, part in worst_of(stretches))
 

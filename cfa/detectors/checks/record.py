@@ -173,10 +173,11 @@ class UptimeRecorder:
                 part_id = f"{late.id} {missing[0].start}"
                 self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
 
-    def stretches_of(self, service: str, started_at: float) -> list[Stretch]:
-        """Return the recorded downtime of a service's alert that began at this time."""
+    def stretches_of(self, service: str, incident: str, since: float) -> list[Stretch]:
+        """Return a service's recorded downtime in an incident, without the outages that ended before ``since``."""
         outages = self.outages.get(service, {}).values()
-        return [stretch for outage in outages if outage.started_at == started_at for stretch in outage.stretches]
+        own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
+        return [stretch for outage in own for stretch in outage.stretches]
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

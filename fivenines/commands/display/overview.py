@@ -176,8 +176,6 @@ def _incident_lines(incidents: Sequence[Incident | ServiceIncident], total: int,
             facts.append("muted")
         elif incident.acknowledged_by:
             facts.append(f"acknowledged by {incident.acknowledged_by}")
-        elif taken := [part.service for part in incident.affected if part.acknowledged_by]:
-            facts.append(f"acknowledged for {', '.join(taken)} only")
         elif incident.severity == "page":
             facts.append("not acknowledged")
         yield _line(f"{'':<7}{' · '.join(facts)}", "dim")
