@@ -59,8 +59,10 @@ class OperatorAction:
     text: str = ""
     mute: Mute | None = None
     services: tuple[ServiceName, ...] = ()
+    given_at: Timestamp | None = None
+    """For an acknowledgement that is read from a pager: when it was given there."""
     worse_since: tuple[ServiceName, ...] = ()
-    """For an acknowledgement that is read from a pager: the services that have got worse since it was given."""
+    """For such an acknowledgement: the services that have got worse since it was given."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

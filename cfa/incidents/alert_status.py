@@ -104,6 +104,11 @@ class AlertStatus:
         return self.paged_for is not None
 
     @property
+    def is_announced(self) -> bool:
+        """True if it has called for a page, or for the update that announces a return."""
+        return self.has_paged or self.returns > 0
+
+    @property
     def is_acknowledged(self) -> bool:
         """True if somebody has acknowledged its latest page."""
         return self.acknowledged_at is not None

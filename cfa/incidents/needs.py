@@ -33,6 +33,8 @@ from fivenines_core.model.page_after import page_after
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
+RECONNECT_SECONDS = 10.0
+"""An alert ends this long after its recovery. A follower gets the same time if its cause's alert stays open."""
 FOLLOW_SECONDS = 300.0
 """A failure that begins later than this after a needed service's, plus its own interval, has another cause."""
 
@@ -189,23 +191,28 @@ class Needs:
         only one zone.
         """
         needed = self._alerts_of(self._inventory.dependencies_of(alert.service))
-        sharing = [other for other in needed if other.incident.id == incident.id and other.alert.has_paged]
+        sharing = [other for other in needed if other.incident.id == incident.id and other.alert.is_announced]
+        if not sharing:
+            return alert
         still_open = [other for other in sharing if other.alert.phase != "ended"]
-        is_unexplained = bool(sharing) and all(self._has_narrowed(other) for other in still_open)
-        since = (alert.unexplained_since or at) if is_unexplained else None
-        if since != alert.unexplained_since:
-            return replace(alert, unexplained_since=since)
-        if since is None or not self._has_outlasted(incident, alert, since, at):
+        if not all(self._has_stopped_explaining(other) for other in still_open):
+            return replace(alert, unexplained_since=None, has_outlasted_causes=False)
+        since = alert.unexplained_since
+        if since is None:
+            return replace(alert, unexplained_since=at)
+        grace_seconds = RECONNECT_SECONDS if still_open else 0.0
+        if not self._has_outlasted(incident, alert, since + grace_seconds, at):
             return alert
 
+        is_news = not alert.has_outlasted_causes
         alert = replace(alert, has_outlasted_causes=True)
         # Whoever took the shop while the database was somebody else's had nothing to do, and may be asleep again.
         was_taken_meanwhile = alert.acknowledged_at is not None and alert.acknowledged_at < since
-        if was_taken_meanwhile and all(other.alert.acknowledged_by != alert.acknowledged_by for other in sharing):
+        if was_taken_meanwhile and any(other.alert.acknowledged_by != alert.acknowledged_by for other in sharing):
             return alert.with_page(OUTLASTED, at)
         # The end of the database's alert is announced anyway. While it stays open, nothing else turns anybody's
         # attention to the shop, and Alertmanager goes on inhibiting it.
-        return alert.with_change(OUTLASTED) if still_open else alert
+        return alert.with_change(OUTLASTED) if is_news and still_open else alert
 
     def _failing_causes(self, incident: Incident, alert: AlertStatus, part: AffectedService | None) -> set[str]:
         failing = set()
@@ -214,19 +221,17 @@ class Needs:
                 continue
             if not can_explain(other.incident, incident, part, self._inventory):
                 continue
-            # A needed service that has failed again soon after a recovery (``returns``) keeps its alert firing until it
-            # has been healthy for ten minutes. The services that need it must not wait that long to page, so its latest
-            # results decide whether it still fails.
-            if other.alert.returns and not self._is_failing(other.incident, other.alert):
-                continue
-            if self._has_narrowed(other):
+            if self._has_stopped_explaining(other):
                 continue
             failing.add(other.service)
         return failing
 
-    def _has_narrowed(self, cause: ServiceAlert) -> bool:
-        """Return whether a cause still fails, but no longer widely enough to break the services that need it."""
-        if cause.incident.source is not Source.CHECKS or not self._is_failing(cause.incident, cause.alert):
+    def _has_stopped_explaining(self, cause: ServiceAlert) -> bool:
+        """Return whether a cause no longer breaks the services that need it, although its alert stays open."""
+        if not self._is_failing(cause.incident, cause.alert):
+            # A return keeps its alert firing for ten healthy minutes. Its followers must not wait that long to page.
+            return cause.alert.returns > 0
+        if cause.incident.source is not Source.CHECKS:
             return False
         return self._evidence.widely_failing_since(cause.incident, cause.service) is None
 

@@ -80,7 +80,7 @@ class Review:
         # recovered, ``follow_causes`` drops that cause and counts a new page.
         if alert.causes:
             alert = self.needs.follow_causes(self.incident, alert, part, self.at)
-        elif part and alert.has_paged and not alert.has_outlasted_causes:
+        elif part and alert.is_announced:
             alert = self.needs.follow_shared_page(self.incident, alert, self.at)
         alert = self._confirm_restore(alert)
         alert = self._end_acknowledgement_of_earlier_return(alert, part)
@@ -96,8 +96,7 @@ class Review:
                 reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
                 alert = alert.with_page(reason, self.at, failure)
 
-        is_announced = alert.has_paged or alert.returns > 0
-        if part and is_announced:
+        if part and alert.is_announced:
             alert = follow_failures(alert, self.evidence.total_failures(self.incident, alert.service), self.at)
 
         # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment

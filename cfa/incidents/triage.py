@@ -194,7 +194,7 @@ class Triage:
             return [triaged.record(event, at, reason, action.by, note)]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
             triaged.take_back_worsenings(action.worse_since)
-            return [triaged.acknowledge(at, action.by, note, action.services)]
+            return [triaged.acknowledge(at, action.by, note, action.services, action.given_at)]
         if action.kind == "resolve":
             triaged.record_manual_close(at, action.by, note)
         return []

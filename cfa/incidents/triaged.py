@@ -94,17 +94,21 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
 
     # --- The timeline ---
 
-    def acknowledge(self, at: float, by: str, note: str | None, services: Sequence[str]) -> IncidentEvent:
+    def acknowledge(
+        self, at: float, by: str, note: str | None, services: Sequence[str], given_at: float | None = None
+    ) -> IncidentEvent:
         """Acknowledge the firing alerts of ``services``, or all firing alerts if no service is given.
 
-        A pending alert, whose service has not been down for long enough to page, is not acknowledged.
+        A pending alert, whose service has not been down for long enough to page, is not acknowledged. An
+        acknowledgement that was ``given_at`` an earlier time, in a pager, counts from then.
         """
+        taken_at = min(given_at or at, at)
         firing = [alert.service for alert in self.alerts if alert.phase == "firing"]
         covered = firing
         if services:
             covered = [service for service in firing if service in services or service == WHOLE_INCIDENT]
         self.alerts = [
-            replace(alert, acknowledged_at=at, acknowledged_by=by) if alert.service in covered else alert
+            replace(alert, acknowledged_at=taken_at, acknowledged_by=by) if alert.service in covered else alert
             for alert in self.alerts
         ]
         # The timeline names the services only if others were left out.

@@ -104,13 +104,15 @@ def _kind_of(change: Change, part: AffectedService) -> str:
 def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
     verbs = {"is": "is", "has": "has"} if len(services) == 1 else {"is": "are", "has": "have"}
     tag, template = _OF_SERVICES[kind]
-    sentence = template.format(names=situation.names(services), needed=_needed_by(situation, services), **verbs)
+    sentence = template.format(names=situation.names(services), needed=_needed_by(situation, kind, services), **verbs)
     return _Wording(tag, sentence)
 
 
-def _needed_by(situation: Situation, services: Sequence[str]) -> str:
+def _needed_by(situation: Situation, kind: str, services: Sequence[str]) -> str:
     """Name the service that these need, if only one can be meant."""
     needed = {name for service in services for name in situation.inventory.dependencies_of(service)}
-    mentioned = needed & {*situation.incident.services, *situation.incident.related}
-    candidates = sorted(mentioned or needed)
+    failing = {part.service for part in situation.incident.affected if part.state != "recovered"}
+    failing.update(situation.incident.related)
+    meant = needed & failing if kind == FOLLOWS else needed - failing
+    candidates = sorted(meant or needed)
     return situation.names(candidates) if len(candidates) == 1 else "a needed service"

@@ -45,6 +45,7 @@ _Action = _object(
     text=str,
     mute=Mute | None,
     services=list[str],
+    given_at=float | None,
     worse_since=list[str],
 )
 Actions = _object("Actions", actions=_list(_Action))

@@ -118,7 +118,7 @@ class AcknowledgementReader:
             seen = last_message_seen(page, deliveries, acknowledgement)
             if seen is None:
                 continue
-            result = await self._apply(page, seen, acknowledgement.by)
+            result = await self._apply(page, seen, acknowledgement)
             if result in (CATCHING_UP, QUEUE_FULL, OUTDATED):
                 schedule.ask_soon()
                 return
@@ -145,15 +145,15 @@ class AcknowledgementReader:
 
     # --- Applying an answer ---
 
-    async def _apply(self, page: Page, seen: Notification, by: str) -> ActionResult | None:
+    async def _apply(self, page: Page, seen: Notification, acknowledgement: Acknowledgement) -> ActionResult | None:
         """Acknowledge the alerts that the reader of ``seen`` has taken. Return None if there are none."""
-        action = self._action(page, seen, by)
+        action = self._action(page, seen, acknowledgement)
         if action is None:
             return None
         # The engine may count a newer page while the action waits for its turn.
-        return await self._engine.act(action, is_current=lambda: self._action(page, seen, by) == action)
+        return await self._engine.act(action, is_current=lambda: self._action(page, seen, acknowledgement) == action)
 
-    def _action(self, page: Page, seen: Notification, by: str) -> OperatorAction | None:
+    def _action(self, page: Page, seen: Notification, acknowledgement: Acknowledgement) -> OperatorAction | None:
         tracked = self._planner.tracked.get(page.incident)
         if tracked is None:
             return None
@@ -164,7 +164,8 @@ class AcknowledgementReader:
         worse = worse_since(seen, tracked, renames)
         return OperatorAction(
             kind="acknowledge",
-            by=by,
+            by=acknowledgement.by,
+            given_at=acknowledgement.at,
             subject=page.incident,
             services=tuple(service for service in covered if service != WHOLE_INCIDENT),
             worse_since=tuple(service for service in covered if service in worse),

@@ -15,7 +15,7 @@ FAULTS = {
     ),
     "a_cause_narrows_and_its_follower_stays_down": Fault(
         "cfa.incidents.needs:Needs._failing_causes",
-        "self._has_narrowed(other)",
+        "self._has_stopped_explaining(other)",
         "False",
     ),
     "a_silence_releases_three_services_at_one_address": Fault(

@@ -162,9 +162,9 @@ class Story:
         )
         self._plan(self.evaluator.step(entry))
 
-    def act(self, kind: str, subject: str, mute: Mute | None = None, services: tuple[str, ...] = ()) -> None:
+    def act(self, kind: str, subject: str, mute: Mute | None = None, services: tuple[str, ...] = (), **fields) -> None:
         """Apply an operator's action."""
-        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, services=services)
+        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, services=services, **fields)
         number = self.evaluator.triage.applied + 1
         self._plan(
             self.evaluator.act(RecordedAction(number=number, after=self._cursor, at=START + self.second, action=action))

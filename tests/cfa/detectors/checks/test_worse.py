@@ -3,6 +3,7 @@
 import pytest
 
 from tests.cfa.detectors.checks.story import AddressStory, Story, down, team
+from tests.cfa.world import START
 
 PAGER = {"pagerduty": {"routing_key": "a" * 32}}
 THREE_CHECKS = {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("sitemap", "cart", "pay")]}
@@ -257,3 +258,41 @@ def test_the_acknowledgement_of_one_return_does_not_cover_the_next():
         assert story.to()[-1].incident.acknowledged_by is None
         acknowledge(story)
     assert [reason for _, reason, _ in story.news()[2:]] == ["returned", "acknowledged"] * 2
+
+
+def test_a_team_that_has_waited_for_anothers_database_is_woken_during_a_return_too():
+    story = Story({"db": team("platform"), "shop": {"needs": "db", **team("web")}})
+    story.run(20, down("db", "shop"))
+    story.run(30)
+    story.run(20, down("db", "shop"))
+    story.act("acknowledge", story.sent[-1].incident.id, services=("shop",))
+    story.run(60, down("shop"))
+    assert [reason for reason, _ in pages(story, "shop-webhook")] == ["down", "outlasted_cause"]
+
+
+@pytest.mark.parametrize(("given_second", "count"), [(25, 2), (50, 1)])
+def test_an_acknowledgement_that_is_read_late_covers_what_was_known_when_it_was_given(given_second, count):
+    story = Story({"db": team("platform"), "shop": {"needs": "db", **team("web")}})
+    story.run(30, down("db", "shop"))
+    story.run(25, down("shop"))
+    story.act("acknowledge", story.sent[0].incident.id, services=("shop",), given_at=START + given_second)
+    story.run(60, down("shop"))
+    assert len(pages(story, "shop-webhook")) == count
+
+
+def test_the_end_of_a_chain_pages_although_its_own_team_had_the_middle():
+    web = {"api": {"needs": "db", "team": "web"}, "shop": {"needs": "api", "team": "web"}}
+    story = Story({"db": team("platform"), **web}, teams={"web": team("web")})
+    story.run(30, down("db", "api", "shop"))
+    story.act("acknowledge", story.sent[0].incident.id, services=("api", "shop"))
+    story.run(60, down("shop"))
+    assert [reason for reason, _ in pages(story, "team-web-webhook")] == ["down", "outlasted_cause"]
+
+
+def test_a_follower_has_time_to_reconnect_to_a_database_that_comes_back_zone_by_zone():
+    story = AddressStory(3, shop={"needs": "db", **team("web")})
+    story.fail(30, [0, 1, 2], down("shop"))
+    story.act("acknowledge", story.sent[0].incident.id, services=("shop",))
+    story.fail(8, [0], down("shop"))
+    story.fail(30, [0])
+    assert pages(story, "shop-webhook") == [("down", 3)]
