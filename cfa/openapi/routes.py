@@ -163,7 +163,7 @@ ROUTES = (
     ),
     Route(
         "GET /ready",
-        "200 when a collector responds and every expected cell has a result; else 503",
+        "200 when a collector responds and every expected cell has a result, unless a check cannot run; else 503",
         shapes.Ready,
         access="anyone",
         statuses=(200, 503),
