@@ -276,8 +276,9 @@ def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Inciden
     return incident
 
 
-def _states_of_parts(incident: Incident) -> list[tuple[str, str]]:
-    return [(part.service, part.state) for part in incident.affected]
+def _states_of_parts(incident: Incident) -> dict[str, str]:
+    # Their order does not count. It changes when a flapping cause recovers, and the figures must then stay current.
+    return {part.service: part.state for part in incident.affected}
 
 
 def outages_in(episode: Episode | Incident, service: str | None = None) -> list[Outage]:
