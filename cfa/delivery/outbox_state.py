@@ -15,7 +15,7 @@ from cfa.state.database import StateStore
 
 
 class WaitingTimes(NamedTuple):
-    """When a pending notification was created, and when it is next due, on the monotonic clock."""
+    """The times of a pending notification's creation and next attempt, on the monotonic clock."""
 
     created_at: float
     next_at: float

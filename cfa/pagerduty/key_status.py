@@ -15,7 +15,7 @@ UNANSWERED_SECONDS = 600.0
 
 
 class KeyStatus:
-    """Whether an API key works. ``now`` is the time on the monotonic clock.
+    """The status of one API key. ``now`` is the time on the monotonic clock.
 
     A key is tried at the start, so that a wrong one is found before an outage. It is tried again for as long as it
     fails, so that its ticket closes without one.
