@@ -18,6 +18,12 @@ from tests.site import site
 pytestmark = pytest.mark.end_to_end
 
 
+def await_probes(target, count: int) -> None:
+    """Wait until a site has had this many further requests."""
+    expected = target.asked + count
+    until(lambda: target.asked >= expected)
+
+
 @pytest.mark.slow
 def test_an_invalid_configuration_is_rejected_by_name_and_the_old_settings_stay(tmp_path: Path) -> None:
     with site() as shop, site() as blog:
@@ -30,7 +36,6 @@ def test_an_invalid_configuration_is_rejected_by_name_and_the_old_settings_stay(
             str(shop.port): {"console": {"port": shop.port}},
             "nowhere": {"notify": [{"slack": "nowhere"}]},
             "'name: webhook'": {"notify": [{"webhook": blog.url()}, {"webhook": shop.url()}]},
-            "cannot start": {"console": {"port": twice}, "cfa": {"port": twice}},
             "certificate": {"canary": {"ca_file": "garbage.pem"}},
         }
         with setup.running(FIVENINES, "up") as process:
@@ -40,10 +45,20 @@ def test_an_invalid_configuration_is_rejected_by_name_and_the_old_settings_stay(
                 assert not any(map(setup.successful, ("collector", "cfa", "console")))
             asked = shop.asked
             until(lambda: shop.asked > asked and setup.get("console", "/api/health"))
-            assert (blog.asked, shop.posts) == (0, [])
+            assert blog.asked == 0
+
+            # This shows only when the components start, after the canary has taken the new check.
+            outcome = setup.reload(1, services=both, console={"port": twice}, cfa={"port": twice})
+            assert "cannot start" in "\n".join(outcome["problems"])
+            assert not any(map(setup.successful, ("collector", "cfa", "console")))
+            await_probes(shop, 2)  # a probe that was under way has arrived by now
+            asked_before_rollback = blog.asked
+            await_probes(shop, 3)
+            assert (blog.asked, shop.posts) == (asked_before_rollback, [])
+
             setup.write(services=both)
             process.send_signal(signal.SIGHUP)
-            until(lambda: blog.asked)
+            until(lambda: blog.asked > asked_before_rollback)
             assert setup.reload(0, services=both)["restarted"] == []
             assert setup.successful()
     assert process.returncode == 0
