@@ -49,6 +49,12 @@ class AcknowledgementReader:
         self._client = PagerDutyClient(settings, monotonic)
         self._key_status = KeyStatus(name)
         self._schedules: defaultdict[Page, Schedule] = defaultdict(Schedule)
+        self._waits: dict[str, dict[float, float]] = {}
+        """When each escalation or reminder began to wait, by its incident and the time at which it was due.
+
+        The two times differ if it became due while fivenines was stopped. It must then wait for an answer all the same.
+        A new page in the meantime does not start the wait again.
+        """
         self._wake = asyncio.Event()
         configured = destinations_by_name(engine.config.destinations)
         in_pagerduty = {other for other, each in configured.items() if each.kind in _KINDS_THAT_REACH_PAGERDUTY}
@@ -59,7 +65,9 @@ class AcknowledgementReader:
         now = self._monotonic()
         must_wait = False
         for page in pages_to_ask_about(tracked, self._name, service):
-            if self._schedules[page].hold_back(due_at, now):
+            waits = self._waits.setdefault(page.incident, {})
+            waiting_since = waits.setdefault(due_at, now)
+            if self._schedules[page].hold_back(waiting_since, now):
                 must_wait = True
                 self._wake.set()
         return must_wait
@@ -78,6 +86,7 @@ class AcknowledgementReader:
         """Start the questions that are due."""
         now = self._monotonic()
         self._schedules = defaultdict(Schedule, {page: self._schedules[page] for page in self._unacknowledged_pages()})
+        self._waits = {page.incident: self._waits.get(page.incident, {}) for page in self._schedules}
         for page, schedule in self._schedules.items():
             if schedule.is_due(now):
                 schedule.record_asked(now)
