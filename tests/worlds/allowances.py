@@ -65,4 +65,5 @@ class Allowance(Enum):
         "In a partial failure, a failed planned probe stands for its whole interval, but one at each end may not count."
     )
     PROBE_ACROSS_A_GAP = "A probe that is under way in a pause or a restore makes the time since its start watched."
+    UNPROVEN_CANARY = "While the centre is away, only a probe shows that a canary ran. Time before it is unknown."
     STEP_FORWARD = "A step forward looks like a time in which fivenines was off, until the next probe."

@@ -129,9 +129,24 @@ def _watched_seconds(truth: Truth, service: Service) -> tuple[float, float]:
     end = _known_until(truth)
     gaps = _without([(0.0, truth.world.seconds)], _running(truth))
     least = end - SLACK - sum(until - since + _margin(service) + SLACK for since, until in gaps)
+    least -= _unproven_seconds(truth, service)
     unwatched = [until - since - _vouched_seconds(truth, since, until) - LAPSE - SLACK for since, until in gaps]
     most = truth.world.seconds + SLACK - sum(max(0.0, seconds) for seconds in unwatched)
     return least, most
+
+
+def _unproven_seconds(truth: Truth, service: Service) -> float:
+    """Return the time in which a canary ran, but of which no result says so."""
+    reported = [hit for hit in truth.record.hits if not truth.is_lost(hit)]
+    own = [hit.at for hit in reported if hit.service == service.name]
+    has_lost_first_probe = any(truth.is_lost(hit) for hit in truth.hits(service)[:1])
+    seconds = min(own, default=0.0) if has_lost_first_probe else 0.0
+    for absence in truth.acts(ENGINE_ABSENCES):
+        next_probe_at = min([absence.end, *(hit.at for hit in reported if hit.at > absence.at)])
+        is_long = next_probe_at - absence.at > LAPSE - Allowance.LAST_REPORT.seconds
+        if truth.allows(Allowance.UNPROVEN_CANARY, is_long and truth.world.locations > 1):
+            seconds += next_probe_at - absence.at
+    return seconds
 
 
 def _vouched_seconds(truth: Truth, since: float, until: float) -> float:
@@ -214,13 +229,23 @@ def _possible(truth: Truth, service: Service) -> list[Span]:
     measured = [each for each in truth.outages(service) if is_measurable(truth, service, each)]
     exact = [span for outage in measured for span in _longest_by_requests(truth, service, outage)]
     failing = [span for span in _failing(truth, service) if span not in {(each.at, each.end) for each in measured}]
-    recovery = truth.seconds_to_recover(service)
     spans = _by_the_clock(truth, failing)
     for step in truth.world.happenings(("clock",), ""):
-        moved = [(start, min(end, step.at)) for start, end in failing if start < step.at < truth.after(end, recovery)]
+        moved = _in_open_alert(truth, service, failing, step.at)
         spans += [(start - step.seconds, end - step.seconds) for start, end in _by_the_clock(truth, moved)]
     spans += _by_the_clock(truth, list(_bridged_by_restore(truth, service)))
     return exact + [(start - _margin(service), end + _margin(service)) for start, end in spans]
+
+
+def _in_open_alert(truth: Truth, service: Service, failing: list[Span], at: float) -> list[Span]:
+    """Return the failures so far whose alert may be open at a time. One before a confirmed recovery prolongs it."""
+    spans = []
+    open_since = at
+    for start, end in sorted(failing, reverse=True):
+        if start < at and open_since < truth.after(end, truth.seconds_to_recover(service)):
+            spans.append((start, min(end, at)))
+            open_since = start
+    return spans
 
 
 def _bridged_by_restore(truth: Truth, service: Service) -> Iterator[Span]:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from itertools import pairwise, product
 from math import inf
 
+from tests.worlds.allowances import Allowance
 from tests.worlds.record import Act
 from tests.worlds.truth import CANARY_ABSENCES, CANARY_PAUSES, CANARY_STOPS, Span, Truth, Violation
 from tests.worlds.world import CLOCK_STEPS, RETRY_AFTER_SECONDS, Service
@@ -110,8 +111,19 @@ class _Probes:
         """Only planned probes may come, and they are an interval apart."""
         asked = [hit.at for hit in self.hits if hit.answer == "busy" and not self.truth.is_lost(hit)]
         for times in self._split([*self.new_at, *self.replanned_at]) if asked and not self._acts(CANARY_PAUSES) else ():
-            early = [at for at in times[1:] if any(since + 0.1 < at < since + RETRY_AFTER_SECONDS for since in asked)]
+            early = [at for at in times[1:] if any(since + 0.1 < at < self._pause_ends_at(since) for since in asked)]
             yield from (last for first, last in pairwise(early) if last - first < self.service.every - self.lateness)
+
+    def _pause_ends_at(self, asked_at: float) -> float:
+        """Return the end of a Retry-After. A restarted canary knows it only by the time of day."""
+        ends_at = asked_at + RETRY_AFTER_SECONDS
+        restarted_at = max((at for at in self.restarts if at < ends_at), default=-inf)
+        steps = [
+            step for step in self.truth.world.happenings(("clock_ahead",), "") if asked_at < step.at < restarted_at
+        ]
+        if self.truth.allows(Allowance.TIMER_STARTS_AGAIN, steps):
+            return ends_at - sum(step.seconds for step in steps) - self.lateness
+        return ends_at
 
     def _missing_planned(self) -> Iterator[float]:
         removed_at = min((act.at for act in self.truth.edits(self.service, "remove")), default=self.truth.world.seconds)
