@@ -82,6 +82,8 @@ class AlertFacts:
     """True if a message named the service a moment ago, before its alert called for a page."""
     needs_own_entry: bool
     """True if the destination routes each service by itself, so that being named in another's page is not enough."""
+    takes_acknowledgements: bool
+    """True if people acknowledge pages in the destination itself, of which fivenines learns late or never."""
     has_page_for_cause: bool
     """True if the destination has an open page for one of the alert's causes."""
     cause_acknowledged_by: str
@@ -170,10 +172,11 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     origin = facts.routing.origin if facts.routing else None
 
     # The service still fails after its cause has recovered, which normally pages. But this destination already has a
-    # page for the service itself, so an update is enough. It is not if somebody has acknowledged that page: they were
-    # told to start with the cause, and may have gone back to sleep.
+    # page for the service itself, so an update is enough. It is not if somebody may have acknowledged that page: they
+    # were told to start with the cause, and may have gone back to sleep.
     if announced and announced.has_page and alert.reason == OUTLASTED:
-        has_relied_on_cause = announced.stage == "acknowledged" and alert.has_outlasted_causes
+        may_be_acknowledged = announced.stage == "acknowledged" or facts.takes_acknowledgements
+        has_relied_on_cause = may_be_acknowledged and alert.has_outlasted_causes
         if not has_relied_on_cause:
             return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
 

@@ -87,6 +87,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         shared_page=shared_page,
         was_just_named=was_just_named,
         needs_own_entry=context.is_for_alertmanager,
+        takes_acknowledgements=context.destination in context.routes.pagers,
         has_page_for_cause=has_page_for_cause,
         cause_acknowledged_by=_cause_acknowledged_by(context),
         has_lost_cause=_has_lost_cause(context, alert),

@@ -29,12 +29,10 @@ from cfa.incidents.silence import Mute, active_mutes
 from cfa.incidents.source import Source
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.page_after import page_after
+from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
-RECONNECT_SECONDS = 10.0
-"""An alert ends this long after its recovery. A follower gets the same time if its cause's alert stays open."""
 FOLLOW_SECONDS = 300.0
 """A failure that begins later than this after a needed service's, plus its own interval, has another cause."""
 
@@ -200,7 +198,8 @@ class Needs:
         since = alert.unexplained_since
         if since is None:
             return replace(alert, unexplained_since=at)
-        grace_seconds = RECONNECT_SECONDS if still_open else 0.0
+        # An alert ends some seconds after its recovery. A follower gets the same time if its cause's alert stays open.
+        grace_seconds = RECOVERY_SECONDS if still_open else 0.0
         if not self._has_outlasted(incident, alert, since + grace_seconds, at):
             return alert
 
@@ -208,11 +207,21 @@ class Needs:
         alert = replace(alert, has_outlasted_causes=True)
         # Whoever took the shop while the database was somebody else's had nothing to do, and may be asleep again.
         was_taken_meanwhile = alert.acknowledged_at is not None and alert.acknowledged_at < since
-        if was_taken_meanwhile and any(other.alert.acknowledged_by != alert.acknowledged_by for other in sharing):
+        if was_taken_meanwhile and any(self._is_somebody_elses(other, alert) for other in sharing):
             return alert.with_page(OUTLASTED, at)
         # The end of the database's alert is announced anyway. While it stays open, nothing else turns anybody's
         # attention to the shop, and Alertmanager goes on inhibiting it.
         return alert.with_change(OUTLASTED) if is_news and still_open else alert
+
+    def _is_somebody_elses(self, cause: ServiceAlert, follower: AlertStatus) -> bool:
+        """Return whether the person who has dealt with a cause may not be looking at its follower."""
+        if cause.alert.acknowledged_by != follower.acknowledged_by:
+            return True
+        # The database's team may have acknowledged the whole incident. They get their all-clear, and hear no more.
+        services = self._inventory.services
+        if cause.service not in services:
+            return False
+        return not services[cause.service].recipients <= services[follower.service].recipients
 
     def _failing_causes(self, incident: Incident, alert: AlertStatus, part: AffectedService | None) -> set[str]:
         failing = set()

@@ -6,6 +6,7 @@ file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.jso
 
 import difflib
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
@@ -59,7 +60,7 @@ def build_inventory(
     expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
     locations = tuple(hosts) if services or joined else ()
     inventory = Inventory(
-        services,
+        _with_recipients(services, cfa),
         _default_remind_seconds(cfa),
         locations,
         cfa.time_zone,
@@ -70,6 +71,17 @@ def build_inventory(
         teams=cfa.alerts.teams,
     )
     return replace(inventory, destinations=dict(_destination_titles(cfa, inventory)))
+
+
+def _with_recipients(services: Mapping[str, MonitoredService], cfa: CfaConfig) -> dict[str, MonitoredService]:
+    """Return the services, each with the addresses of the destinations whose routes name it."""
+    destinations = destinations_by_name(cfa.destinations)
+    recipients: defaultdict[str, frozenset[str]] = defaultdict(frozenset)
+    for route in cfa.routes:
+        addresses = {destinations[name].address for name in route.to}
+        for name in (*route.tables, *route.scope.get("service", ())):
+            recipients[name] |= addresses
+    return {name: replace(service, recipients=recipients[name]) for name, service in services.items()}
 
 
 def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[str, str]]:
@@ -91,6 +103,7 @@ def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
         name: replace(_service(name, old.checks, old.probes_per_second, cfa), is_measured=old.is_measured)
         for name, old in inventory.services.items()
     }
+    services = _with_recipients(services, cfa)
     return replace(inventory, services=services, remind_seconds=_default_remind_seconds(cfa), time_zone=cfa.time_zone)
 
 

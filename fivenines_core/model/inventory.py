@@ -62,6 +62,8 @@ class MonitoredService:
     job: JobSchedule | None = None
     slow_ms: float | None = None
     is_measured: bool = True
+    recipients: frozenset[str] = field(default=frozenset(), compare=False)  # a change is no news for canaries
+    """The addresses of the destinations whose routes name this service: its own, and those of its team."""
 
     @property
     def budget_failures(self) -> float:

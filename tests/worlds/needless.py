@@ -287,10 +287,11 @@ class _Call:
         )
 
     def _has_outlasted_what_was_acknowledged(self, earlier: Message) -> bool:
-        """Return whether an earlier page was acknowledged while a needed service was down, which is over by now."""
+        """Return whether an earlier page may have been acknowledged in a needed service's outage, which is over."""
         truth, service, page = self.truth, self.service, self.message
         acts = truth.acts(("acknowledge", "acknowledge_in_pager"), truth.decided_from(earlier), page.at)
-        if not any(service.name in act.services | act.others for act in acts):
+        is_acknowledged = any(service.name in act.services | act.others for act in acts)
+        if not is_acknowledged and not self.destination.is_pager:  # a pager reports that late, or never
             return False
         outages = [each for needed in truth.needed_by(service) for each in truth.outages(needed, page.at)]
         return any(self._outage.at < each.end < page.at for each in outages)

@@ -238,7 +238,8 @@ def test_a_team_that_has_waited_for_anothers_database_is_woken_if_that_was_not_a
     if is_acknowledged:
         story.act("acknowledge", story.sent[0].incident.id, services=("shop",))
     story.run(60, down("shop"))
-    assert story.to("shop-pagerduty")[-1].held == (("", ".page-2") if is_acknowledged else ("",))
+    is_woken = is_acknowledged or seconds_later > 0
+    assert story.to("shop-pagerduty")[-1].held == (("", ".page-2") if is_woken else ("",))
 
 
 def test_whoever_has_taken_both_the_database_and_the_shop_is_not_paged_again():
@@ -296,3 +297,21 @@ def test_a_follower_has_time_to_reconnect_to_a_database_that_comes_back_zone_by_
     story.fail(8, [0], down("shop"))
     story.fail(30, [0])
     assert pages(story, "shop-webhook") == [("down", 3)]
+
+
+@pytest.mark.parametrize(("owner", "reasons"), [("web", ["down", "outlasted_cause"]), ("platform", ["down"])])
+def test_one_acknowledgement_for_all_covers_an_outlasting_service_only_within_the_causes_team(owner, reasons):
+    story = Story({"db": team("platform"), "shop": {"needs": "db", **team(owner)}})
+    story.run(30, down("db", "shop"))
+    acknowledge(story)
+    story.run(60, down("shop"))
+    assert [reason for reason, _ in pages(story)] == reasons
+
+
+def test_a_late_follower_that_outlasts_its_cause_wakes_a_pager_whose_acknowledgement_is_not_known():
+    story = Story({"db": team("platform"), "shop": {"needs": "db", "notify": [PAGER, team("web")["notify"]]}})
+    story.run(30, down("db"))
+    story.run(30, down("db", "shop"))
+    story.run(60, down("shop"))
+    assert [reason for reason, _ in pages(story, "shop-pagerduty")] == ["down", "outlasted_cause"]
+    assert [reason for reason, _ in pages(story, "shop-webhook")] == ["down"]
