@@ -179,6 +179,9 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
         has_relied_on_cause = may_be_acknowledged and alert.has_outlasted_causes
         if not has_relied_on_cause:
             return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
+        # For all that fivenines knows, nobody has answered the first page. Its escalation must not start to wait anew.
+        if announced.awaits_acknowledgement:
+            return Step(facts.reported("page", announced.at), "trigger", OUTLASTED)
 
     # Services that fail together share one page. The exception is an escalation when the shared page has been
     # acknowledged: nobody has taken this alert, so the escalation must wake somebody.
