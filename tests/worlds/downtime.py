@@ -306,6 +306,7 @@ def is_measurable(truth: Truth, service: Service, outage: Event) -> bool:
     is_disturbed = (
         not truth.hits(service)
         or truth.acts(("restore", *CLOCK_STEPS))
+        or truth.acts_on(service, "resolve", outage.end - service.every, until)  # that ends it before a good request
         or truth.acts((*CANARY_ABSENCES, *CANARY_PAUSES), since - LAPSE, until)
         or any(truth.edits(service, kind, since, until) for kind in RELOADS)
         or truth.world.happenings(("cut", "last_gasp", "flaky"), service.name)

@@ -289,7 +289,9 @@ class _Call:
     def _has_outlasted_what_was_acknowledged(self, earlier: Message) -> bool:
         """Return whether an earlier page may have been acknowledged in a needed service's outage, which is over."""
         truth, service, page = self.truth, self.service, self.message
-        acts = truth.acts(("acknowledge", "acknowledge_in_pager"), truth.decided_from(earlier), page.at)
+        # The page for that is escalated like any other, also if another service's escalation has just listed this one.
+        since = self._outage.at if self.escalation_wait else truth.decided_from(earlier)
+        acts = truth.acts(("acknowledge", "acknowledge_in_pager"), since, page.at)
         is_acknowledged = any(service.name in act.services | act.others for act in acts)
         if not is_acknowledged and not self.destination.is_pager:  # a pager reports that late, or never
             return False

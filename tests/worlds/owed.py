@@ -375,6 +375,10 @@ class _OwedMessages:
             is_call = last.kind in calls or self._announces_return(last)
             if not is_call or last.is_vague or not is_own_call:
                 continue
+            # A restore may send the page of an earlier outage again.
+            is_replayed = truth.acts(("restore",), last.at - SLACK, last.at) and truth.outages(service, self.outage.at)
+            if truth.allows(Allowance.RESTORE_FORGETS, is_replayed):
+                continue
             counted_from = last.at if is_alone else max(last.at, due_at)
             by = truth.delivered_by(destination, truth.timer(counted_from, service.remind))
             if by < spell.until and not self._is_acknowledged(self._latest_news_at(last.at), by):

@@ -18,7 +18,7 @@ WORSE_SINCE = re.compile(
     rf"(?P<service>[a-z]+) has been down(?: everywhere)? since (?P<start>{TIME}) \((?P<length>{DURATION})\)"
 )
 ROW_RECOVERED = re.compile(rf"^(?P<service>[a-z]+)  recovered at (?P<end>{TIME})", re.MULTILINE)
-ROW_SINCE = re.compile(rf"^(?P<service>[a-z]+)  .*?\bsince (?P<start>{TIME})", re.MULTILINE)
+ROW_SINCE = re.compile(rf"^(?P<service>[a-z]+)  .*?, since (?P<start>{TIME})", re.MULTILINE)
 FROM_TO = re.compile(rf"(?:It lasted from|down from|From) (?P<start>{TIME}) to (?P<end>{TIME})")
 BACK_AFTER = re.compile(rf"(?:back after(?: at most)?|was down for|were down for) (?P<length>{DURATION})")
 COST = re.compile(rf"Cost(?: so far)?:?\s+(?:(?P<service>[a-z]+) )?down (?P<length>{DURATION})")

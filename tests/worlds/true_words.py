@@ -28,9 +28,18 @@ def untrue_words(truth: Truth, destination: Destination) -> Iterator[Violation]:
         if truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, truth.acts(CLOCK_STEPS, until=message.at)):
             continue
         for statement in statements_in(truth.world, message):
-            if not truth.allows(Allowance.REFRESHED_ALERT, destination.kind == "alertmanager" and statement in seen):
+            is_refreshed = destination.kind == "alertmanager" and any(_repeats(statement, each) for each in seen)
+            if not truth.allows(Allowance.REFRESHED_ALERT, is_refreshed):
                 yield from _FactCheck(truth, message, statement).violations()
             seen.add(statement)
+
+
+def _repeats(statement: Statement, earlier: Statement) -> bool:
+    """Return whether two statements are the same. A refresh counts up to when its message was planned."""
+    if isinstance(statement, Since) and isinstance(earlier, Since) and statement.seconds and earlier.seconds:
+        is_same_outage = (statement.services, statement.start) == (earlier.services, earlier.start)
+        return is_same_outage and 0 <= statement.seconds - earlier.seconds <= Allowance.PROCESSING.seconds + PRINTING
+    return statement == earlier
 
 
 class _FactCheck:
@@ -217,7 +226,11 @@ def _start_of(truth: Truth, service: Service, failure: Event) -> Span:
     for hit in sorted(failed[0] for failed, _ in runs_in(truth, service, failure) if failed):
         firsts.setdefault(hit.location, hit.at)
     if firsts and is_measurable(truth, service, failure):
-        return min(firsts.values()), max(firsts.values()) + ROUNDING
+        # A failure in the same second as a success counts as neither, so the next one may date the outage.
+        good = [hit.at for hit in truth.hits(service) if hit.answer == "ok" and hit.at < failure.at]
+        clear_from = max(good, default=0.0) + ROUNDING
+        later = [hit.at for failed, _ in runs_in(truth, service, failure) for hit in failed if hit.at >= clear_from]
+        return min(firsts.values()), max(*firsts.values(), min(later, default=0.0)) + ROUNDING
     return failure.at - truth.lateness(), min(failure.end, truth.page_due(service, failure.at))
 
 

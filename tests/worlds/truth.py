@@ -460,9 +460,16 @@ class Truth:
     def began_at(self, service: Service, outage: Event, *, is_held: bool) -> float:
         """Return the start of the earliest outage that fivenines may take this one to continue."""
         for previous in self.outages(service, outage.at)[-1:]:
-            if outage.at <= self.recovered_by(service, previous, is_held=is_held):
+            is_unrecovered = outage.at <= self.recovered_by(service, previous, is_held=is_held)
+            if is_unrecovered or self._continues_partial_failure(service, previous, outage):
                 return self.began_at(service, previous, is_held=is_held)
         return outage.at
+
+    def _continues_partial_failure(self, service: Service, previous: Event, outage: Event) -> bool:
+        """Return whether an outage begins before the healthy minute and three spans that end a partial failure."""
+        if service.is_job or outage.at - previous.end > max(60, SPANS * span_seconds(service)):
+            return False
+        return self.allows(Allowance.INTERMITTENT, self.may_be_intermittent(service, previous.end))
 
     # --- People ---
 
