@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
 
 BUDGET_SECONDS = 30 * 86_400.0
 DEFAULT_REMIND_SECONDS = 3_600.0
@@ -62,6 +63,13 @@ class MonitoredService:
     job: JobSchedule | None = None
     slow_ms: float | None = None
     is_measured: bool = True
+    has_tables: bool = False
+    """True for a ``dynamodb:`` service. The counts of its tables have incidents of their own."""
+    part_labels: Mapping[TrafficSource, str] = field(default_factory=dict)
+    """The configured sources of traffic, each with the label that divides it, such as ``tenant``, or with ""."""
+    probed_parts: Mapping[str, str] = field(default_factory=dict)
+    """By check, the part under which servers that count by route count its probes, such as ``checkout``."""
+    uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # a change is no news for canaries
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""
 
@@ -94,6 +102,11 @@ class Inventory:
     renames: Renames = field(default_factory=Renames)
     teams: Mapping[str, str] = field(default_factory=dict)
     destinations: Mapping[str, str] = field(default_factory=dict)
+
+    def has_traffic_alert(self, name: str | None) -> bool:
+        """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""
+        service = self.services.get(name or "")
+        return service is not None and not service.has_tables
 
     def services_of(self, team: str) -> list[str]:
         """Return the services that a team owns."""

@@ -6,6 +6,7 @@ from typing import Literal
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.marks import Scope, ServiceName, Timestamp
 from fivenines_core.wire.steps import TimedStep
+from fivenines_core.wire.traffic import FailingTraffic
 
 Severity = Literal["watch", "ticket", "page"]
 Span = tuple[Timestamp, Timestamp]
@@ -179,6 +180,7 @@ class AffectedService:
     ``unwatched_seconds`` is the time in its latest outage for which there are no results, and which is no downtime.
     ``blip_seconds`` is the downtime of earlier blips, if they made it page before its ``page_after`` was over.
     ``worsening`` is the latest check to go down everywhere, if the outage began smaller.
+    ``traffic`` is set if its servers or clients count failures. If only they do, it has no ``checks``.
     """
 
     service: ServiceName
@@ -209,6 +211,7 @@ class AffectedService:
     unwatched_seconds: float = 0.0
     blip_seconds: float = 0.0
     worsening: Worsening | None = None
+    traffic: FailingTraffic | None = None
     acknowledged_by: str | None = None
 
     @property

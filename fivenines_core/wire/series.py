@@ -52,6 +52,9 @@ class Reading:
     ``failures`` holds the full observations behind the bad and excluded counts (canaries only; empty for servers). It
     also holds successes that came with a warning, or with a journey's step times; these are not failures.
     ``latency`` has ``len(LATENCY_BOUNDS_MS) + 1`` buckets and covers successes only; empty means not measured.
+
+    The increase of a counter happened at some time since its previous sample. ``covered_seconds`` is the number of
+    whole seconds, up to and including ``at``, for which it stands.
     """
 
     series: Series
@@ -59,6 +62,7 @@ class Reading:
     counts: dict[Outcome, int]
     latency: tuple[int, ...] = ()
     failures: tuple[Observation, ...] = ()
+    covered_seconds: int = 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

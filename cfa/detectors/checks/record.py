@@ -18,6 +18,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
+from fivenines_core.wire.traffic import EvidenceSource
 
 RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
@@ -42,6 +43,8 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     hosts: tuple[str, ...] = ()
     is_blip: bool = False
     is_ongoing: bool = False
+    source: EvidenceSource = "checks"
+    """Who saw it. Each source has its own record of an outage. That of a lone client has stretches with a share of 0."""
 
     @property
     def ended_at(self) -> float:
@@ -61,6 +64,8 @@ class WatchedTime(msgspec.Struct):
     """The times in which any canary was running."""
     services: dict[str, list[Span]] = {}
     """The spans in which each service had results, by the service's name."""
+    traffic: dict[str, list[Span]] = {}
+    """The spans in which each service's servers or clients could be read. They do not depend on ``running``."""
     estimated_until: Timestamp = NEVER
     """The time of the last result before this record began, for example at an upgrade.
 
@@ -76,13 +81,19 @@ class WatchedTime(msgspec.Struct):
         own = self.services.get(service, [])
         first_result_at = own[0][0] if own else inf
         with_results = clip([(NEVER, first_result_at), *own], since, inf)
-        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running)])
+        with_traffic = clip(self.traffic.get(service, []), since, inf)
+        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running), *with_traffic])
 
     def keep(self, start: float, end: float) -> None:
         """Forget all times before ``start`` and after ``end``."""
         self.running = clip(self.running, start, end)
-        clipped = {name: clip(spans, start, end) for name, spans in self.services.items()}
-        self.services = {name: spans for name, spans in clipped.items() if spans}
+        self.services = _clipped(self.services, start, end)
+        self.traffic = _clipped(self.traffic, start, end)
+
+
+def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:
+    clipped = {name: clip(spans, start, end) for name, spans in spans_by_service.items()}
+    return {name: spans for name, spans in clipped.items() if spans}
 
 
 class UptimeRecorder:
@@ -128,6 +139,10 @@ class UptimeRecorder:
             spans[-1] = (start, max(end, overdue_at))
         else:
             insert(spans, at, overdue_at, max_gap=BLIND_SECONDS)
+
+    def record_traffic(self, service: str, since: float, until: float) -> None:
+        """Count a service as watched in a time in which its servers or clients could be read."""
+        insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
 
     def _continues(self, span: Span, at: float) -> bool:
         """Return whether a result at ``at`` prolongs a service's span.

@@ -1,0 +1,53 @@
+"""Name the sources of evidence about a service, and describe its failing traffic (pure).
+
+*Traffic* is a service's real requests, as its servers or its clients count them. A *part* of it is a tenant or a route.
+"""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from fivenines_core.wire.marks import Timestamp
+
+TrafficSource = Literal["servers", "clients"]
+EvidenceSource = Literal["checks", "servers", "clients"]
+ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
+
+UNSPLIT = "requests"
+"""The only part of a service that has no ``part`` setting."""
+
+
+@dataclass(frozen=True, slots=True)
+class FailedShare:
+    """The share of the requests that fail in a part, or by the count of a source."""
+
+    name: str
+    share: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailingTraffic:
+    """What servers and clients have counted of a service's failure. The shares are those of its latest minute."""
+
+    since: Timestamp
+    sources: tuple[FailedShare, ...]
+    """The sources that see it, the worst first, each with the failed share of all the service's requests."""
+    healthy_sources: tuple[EvidenceSource, ...] = ()
+    """The sources that have results from the time of the failure, and do not see it."""
+    failures: int = 0
+    requests: int = 0
+    """The requests since it began, by the count of the worst source."""
+    part_label: str = ""
+    """What the service's parts are, such as ``tenant``."""
+    worst_parts: tuple[FailedShare, ...] = ()
+    only_part: str | None = None
+    """The part to which the failure is limited, if there is one."""
+    zone: str | None = None
+    version: str | None = None
+    """The zone and the software version of the servers that count nearly all failures, while others work."""
+    lone_client: str | None = None
+    """A small client that fails while the other clients and the servers do not."""
+
+    @property
+    def share(self) -> float:
+        """The failed share of the service's requests, by the worst source."""
+        return self.sources[0].share
