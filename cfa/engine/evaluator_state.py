@@ -124,7 +124,9 @@ class EvaluatorState:
         if slow := config.objectives.slow:
             from cfa.detectors.counters.slow import SlowResponseDetector  # noqa: PLC0415
 
-            self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage)
+            self.slow = SlowResponseDetector(
+                config.region, slow, config.false_pages_each, self.triage, config.inventory
+            )
         self.at = NEVER
         self.feed_at = NEVER
         self.canary_at: float | None = None
@@ -177,7 +179,7 @@ class EvaluatorState:
 
             config = self.config
             settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
-            self.counters = RequestFailureDetector(settings, self.triage, self.probed_tables)
+            self.counters = RequestFailureDetector(settings, self.triage, config.inventory, self.probed_tables)
         return self.counters
 
     @property
@@ -248,7 +250,7 @@ class EvaluatorState:
             return self.checks.is_failing(incident, service, since)
         # Any other incident counts as failing while it is open. The exception is an incident about counters, which
         # stays open for long after its last failure, and is called quiet during that time.
-        return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
+        return not any(detector.is_quiet(incident) for detector in self.counter_detectors)
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether the results behind the alert for ``service`` are recent enough to say anything at ``at``."""

@@ -59,6 +59,8 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     if state["version"] <= 11:
         # Give the detector for locations each known canary host's location, and the time of its latest report.
         evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
+    for detector in evaluator.counter_detectors:
+        detector.inherited.take_over(detector.alerts, detector.counter_set, evaluator.triage)
 
 
 def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:

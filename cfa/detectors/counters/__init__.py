@@ -1,4 +1,4 @@
-"""The counter detector: finds failing tables and routes in the request counts of customers and servers.
+"""The counter detector: finds failing tables and slow responses in the request counts of customers and servers.
 
 All state is in NumPy arrays, so that it scales to a million tables. The modules share the terms below.
 
@@ -10,7 +10,10 @@ might be subject 3 as customers count it, and subject 8 as servers count it.
 A *row* is a position in the arrays. Each subject has two rows, one for reads and one for writes; these are its two
 *sides*. The row number is ``2·subject + side``, so subject 3 has its reads in row 6 and its writes in row 7.
 
-A *roll-up* is a row that sums a group of tables or the entire service.
+A *part* is a tenant or route of a configured service, such as ``api/acme``. Parts are counted here like tables, but
+their failures are judged by ``cfa.detectors.traffic``. The tables of a ``dynamodb:`` service are no parts.
+
+A *roll-up* is a row that sums a group of tables, the parts of one service, or all tables (the "service-wide" roll-up).
 
 A *tick* is one evaluation of all rows, every ten seconds.
 """

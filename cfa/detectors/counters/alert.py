@@ -159,6 +159,15 @@ class CounterAlert:
             self.failing_seconds = max(self.failing_seconds, tick.at - self.since)
         return good, bad
 
+    def has_failing_part(self, tick: TickResult, counter_set: CounterSet) -> bool:
+        """Return whether a part still fails about as badly as the alert did. Large tenants must not hide a small one."""
+        if tick.bad is None:
+            return False
+        parts = self.rows[counter_set.is_part[self.rows]]
+        bad = tick.bad[parts]
+        requests = bad if tick.good is None else bad + tick.good[parts]
+        return bool(np.any((bad >= MIN_CONFIRMING_FAILURES) & (bad >= requests * self.failure_ratio / 2)))
+
     def _record_failure_time(self, at: float) -> None:
         if at - self.failed_at > QUIET_SECONDS[0]:
             self.spell_at = at
@@ -169,9 +178,7 @@ class CounterAlert:
 
         Causes are compared with this, so that hours of explained failures do not dilute a new and worse fault.
         """
-        now = counter_set.at or 0
-        bad, requests = _totals(counter_set, self.rows, now - RECENT_SECONDS, now)
-        ratio_low = max(incident.evidence.share_low, jeffreys_interval(bad, requests)[0] if requests else 0.0)
+        ratio_low = max(incident.evidence.share_low, recent_ratio_low(counter_set, self.rows))
         return replace(incident, evidence=replace(incident.evidence, share_low=ratio_low))
 
     def quiet_seconds_needed(self, counter_set: CounterSet) -> float:
@@ -226,6 +233,13 @@ class CounterAlert:
 
     def _elapsed_seconds(self, counter_set: CounterSet) -> float:
         return (counter_set.at or 0) - self.since
+
+
+def recent_ratio_low(counter_set: CounterSet, rows: Rows) -> float:
+    """Return the lower confidence bound of the failure ratio of ``rows`` in the last :data:`RECENT_SECONDS`."""
+    now = counter_set.at or 0
+    bad, requests = _totals(counter_set, rows, now - RECENT_SECONDS, now)
+    return jeffreys_interval(bad, requests)[0] if requests else 0.0
 
 
 def _totals(counter_set: CounterSet, rows: Rows, first: float, last: float) -> tuple[int, int]:

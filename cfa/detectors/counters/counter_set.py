@@ -14,7 +14,7 @@ same entries in the same order give the same results. Right after a tick no coun
 that moment therefore corresponds to exactly one position (cursor) in the feed.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import ceil
 from typing import Any
@@ -24,12 +24,14 @@ from numpy.typing import NDArray
 
 from cfa.detectors.counters.block import RowBlock, RowEvidence, SlotCounts, sum_slots
 from cfa.detectors.counters.columns import Counts, Rows
+from cfa.detectors.counters.evidence import significant_mask
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, GOOD, KINDS
 from cfa.detectors.counters.table_index import VANTAGES, TableIndex
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import KIND_OF
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 
 SERVICE_ROWS = 2 * len(VANTAGES)
@@ -51,6 +53,13 @@ class TickResult:
         good, bad = (0 if counts is None else int(counts[rows].sum()) for counts in (self.good, self.bad))
         return good, bad
 
+    def significant_among(self, row_mask: NDArray[np.bool_], rollup_mask: NDArray[np.bool_]) -> tuple[Rows, Rows]:
+        """Return the rows and the roll-ups that fail, judging only those of ``tables`` and ``rollups`` in the masks."""
+        rows = self.tables.rows[row_mask]
+        rollups = self.rollups.rows[rollup_mask]
+        significant = significant_mask(np.concatenate([self.tables.log_e[row_mask], self.rollups.log_e[rollup_mask]]))
+        return rows[significant[: len(rows)]], rollups[significant[len(rows) :]]
+
 
 class CounterSet:
     """The request counts and failure evidence of all tables and roll-ups.
@@ -60,7 +69,14 @@ class CounterSet:
     position and time of the last entry counted.
     """
 
-    def __init__(self, objective: Objective, false_pages_per_year: float, group_pattern: str | None = None) -> None:
+    def __init__(
+        self,
+        objective: Objective,
+        false_pages_per_year: float,
+        group_pattern: str | None = None,
+        has_parts: Callable[[str | None], bool] = lambda _: False,
+    ) -> None:
+        """Start without tables. ``has_parts`` tells the services that have parts from those that have tables."""
         self.table_index = TableIndex(objective, group_pattern)
         self.tables = RowBlock()
         self.rollups = RowBlock()
@@ -72,7 +88,12 @@ class CounterSet:
         self.false_pages = false_pages_per_year
         self._pending: dict[int, list[NDArray[np.int64] | None]] = {}
         self._rollup_of = np.zeros(0, np.int64)
-        self.reserve()
+        self._has_parts = has_parts
+        self.is_part = np.zeros(0, np.bool_)
+        """For each row, whether it is that of a service's part."""
+        self.sums_parts = np.zeros(SERVICE_ROWS, np.bool_)
+        """For each roll-up, whether it sums the parts of a service."""
+        self.rollups.reserve([objective.allowed()] * SERVICE_ROWS)
 
     # --- Series and rows ---
 
@@ -88,13 +109,34 @@ class CounterSet:
         """Allocate rows for newly registered tables and groups."""
         table_index = self.table_index
         first = self.tables.rows // 2
+        if first == len(table_index.tables):
+            return
         self.tables.reserve([table_index.allowed(s) for s in range(first, len(table_index.tables)) for _ in range(2)])
-        wanted = SERVICE_ROWS + 2 * len(table_index.groups)
-        self.rollups.reserve([self._objective.allowed()] * (wanted - self.rollups.rows))
-        if first < len(table_index.tables):
-            groups = np.array(table_index.group[first:], np.int64)
-            rows = (SERVICE_ROWS + 2 * groups)[:, None] + np.arange(2)
-            self._rollup_of = np.concatenate([self._rollup_of, rows.ravel()])
+        groups = np.array(table_index.group[first:], np.int64)
+        rows = (SERVICE_ROWS + 2 * groups)[:, None] + np.arange(2)
+        self._rollup_of = np.concatenate([self._rollup_of, rows.ravel()])
+        are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[first:]]
+        self.is_part = np.concatenate([self.is_part, np.repeat(are_parts, 2)])
+
+        new_groups = table_index.groups[(self.rollups.rows - SERVICE_ROWS) // 2 :]
+        self.rollups.reserve([self._allowed_in_group(name) for _, name in new_groups for _ in range(2)])
+        self.sums_parts = np.zeros(self.rollups.rows, np.bool_)
+        self.sums_parts[self._rollup_of[self.is_part]] = True
+
+    def _allowed_in_group(self, name: str) -> float:
+        return self._objective.allowed(name) if self._has_parts(name) else self._objective.allowed()
+
+    def names_of(self, rows: Rows) -> list[str]:
+        """Return the name of each row's table or part."""
+        return [self.table_index.tables[row // 2] for row in rows.tolist()]
+
+    def reset_evidence(self, rows: Rows) -> None:
+        """Clear the evidence of ``rows``, and of the roll-ups that are judged together with them."""
+        self.tables.reset_evidence(rows)
+        is_part = self.is_part[rows]
+        self.rollups.reset_evidence(np.unique(self.rollup_of(rows[is_part])))
+        if not is_part.all():
+            self.rollups.reset_evidence(np.flatnonzero(~self.sums_parts))
 
     def has_all_series(self, increments: Sequence[Increments]) -> bool:
         """Return whether all series of an entry are registered."""
@@ -232,4 +274,7 @@ class CounterSet:
         for number, (vantage, _) in enumerate(self.table_index.groups):
             row = SERVICE_ROWS + 2 * number
             sums[2 * vantage : 2 * vantage + 2] += sums[row : row + 2]
+        # The service-wide rows are evidence about tables, so the parts of services are taken out again.
+        parts = np.flatnonzero(self.is_part)
+        np.subtract.at(sums, 2 * self.table_index.vantage_of(parts) + parts % 2, counts[parts])
         return sums

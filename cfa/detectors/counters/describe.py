@@ -130,6 +130,8 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
 def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Iterable[int]) -> float:
     """Return the alert's fraction of the service's requests of the sides ``among``, over the last five minutes."""
     service = np.array([2 * alert.vantage + side for side in among], np.int64)
+    if counter_set.is_part[alert.rows].any():  # the service-wide rows leave parts out
+        service = np.concatenate([service, np.flatnonzero(counter_set.sums_parts)])
     inside, total = (
         sum(int(counts.sum()) for counts in block.rings.window(0, rows)[:2])
         for block, rows in ((counter_set.tables, alert.rows), (counter_set.rollups, service))

@@ -1,8 +1,9 @@
-"""Detect failing tables and service routes from the request counts that customers and servers report (pure).
+"""Detect failing tables from the request counts that customers and servers report (pure).
 
-Canaries (our own probes) cover only one table and a few routes, but customers and servers count requests to all of
+Canaries (our own probes) cover only one table, but customers and servers count requests to all of
 them. Those counts arrive on the collector's main feed, and the evaluator passes each entry to
-:class:`RequestFailureDetector`. A service's route is treated like a table.
+:class:`RequestFailureDetector`. The parts of services are counted too, for the API's rolling windows, but their
+failures open no incident here.
 
 Two kinds of counts are ignored. The first is the counts of tables that canaries probe. Servers count those probes too,
 so such tables are left to the canary detector. The second is the counts from storage nodes, because the routers in
@@ -26,16 +27,19 @@ from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.incidents import StoredAlerts, TableIncidents
+from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.older_releases import InheritedIncidents, StoredInheritance
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
+from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import sum_by_kind
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import counted_name
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Vantage
@@ -83,6 +87,7 @@ class StoredCounters(TypedDict):
 
     fleet: _StoredTables
     incidents: StoredAlerts
+    inherited: StoredInheritance
     failing: list[tuple[ServiceName, int, FailureReports]]
     tell_attempts: list[tuple[str, ServiceName]]
 
@@ -93,15 +98,22 @@ class RequestFailureDetector:
     stored_type: ClassVar[Any] = StoredCounters
 
     def __init__(
-        self, settings: tuple[str, Objective, float, str | None], triage: Triage, probed_tables: Collection[str] = ()
+        self,
+        settings: tuple[str, Objective, float, str | None],
+        triage: Triage,
+        inventory: Inventory,
+        probed_tables: Collection[str] = (),
     ) -> None:
         """Set up the detector from ``settings``: region, objective, false pages per year and table group pattern.
 
         ``triage`` knows which incidents have paged. ``probed_tables`` is the growing set of tables that canaries probe.
         """
         region, objective, false_pages_per_year, groups = settings
-        self.counter_set = CounterSet(objective, false_pages_per_year, groups)
+        self.counter_set = CounterSet(objective, false_pages_per_year, groups, inventory.has_traffic_alert)
         self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported)
+        self.inherited = InheritedIncidents(self._alert_context)
+        self._trackers: dict[str, AlertTracker] = {"inherited": self.inherited, "incidents": self.alerts}
+        """All sets of alerts, by their key in a snapshot."""
         self._triage, self._probed_tables = triage, probed_tables
         self.dropped_requests = 0
         """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
@@ -159,8 +171,11 @@ class RequestFailureDetector:
         if not self.counter_set.is_tick_due(at):
             return []
         tick = self.counter_set.tick(at)
-        events = self.alerts.evaluate(tick, self.counter_set)
-        watched = {*tick.tables.rows.tolist(), *(row for alert in self.alerts.open for row in alert.rows.tolist())}
+        events = []
+        watched = set(tick.tables.rows.tolist())
+        for tracker in self._trackers.values():
+            events += tracker.evaluate(tick, self.counter_set)
+            watched.update(row for alert in tracker.open for row in alert.rows.tolist())
         keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
         self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
         return events
@@ -199,12 +214,26 @@ class RequestFailureDetector:
         if self._cause_ids(alert, incident, at):
             alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
             return True
+        if self.inherited.has_reported(alert, incident.severity, self.counter_set):
+            return True
         return any(other.state == "open" and other.scope == incident.scope for other in self.alerts.all_incidents)
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
-        alert = self.alerts.alert_of(incident)
-        return self._cause_ids(alert, incident, at) if alert else []
+        if self.inherited.alert_of(incident):
+            return self.inherited.explaining_ids(incident)
+        for tracker in self._trackers.values():
+            if alert := tracker.alert_of(incident):
+                return self._cause_ids(alert, incident, at)
+        return []
+
+    def is_quiet(self, incident: Incident) -> bool:
+        """Return whether an incident is this detector's, and its latest tick looked like a recovery."""
+        return any(tracker.is_quiet(incident) for tracker in self._trackers.values())
+
+    def paged_before_upgrade(self, table: str) -> Incident | None:
+        """Return the open page or ticket of an older release that stands for a part such as ``api/acme``, or None."""
+        return self.inherited.standing_for(table, self.counter_set)
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain the alert's current run of failures.
@@ -213,13 +242,17 @@ class RequestFailureDetector:
         """
         incident = alert.with_recent_ratio(incident, self.counter_set)
         incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
-        own_ids = self.alerts.ids_of(alert.vantage)
+        own_ids = self.alerts.ids_of(alert.vantage) | {old.id for old in self.inherited.all_incidents}
         others = (
             triaged.view(triaged.incident)
             for triaged in self._triage.incidents.values()
             if triaged.incident.id not in own_ids
         )
-        return [cause.id for cause in causes_of(others, at) if cause.explains(incident)]
+        causes = [cause for cause in causes_of(others, at) if cause.explains(incident)]
+        if self.counter_set.is_part[alert.rows].any():
+            # A failing zone or region of the store may explain any table, but says nothing about a service.
+            causes = [cause for cause in causes if cause.table is not None]
+        return [cause.id for cause in causes]
 
     def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:
         """Take over an open incident that another detector opened, when an older snapshot is loaded."""
@@ -244,11 +277,14 @@ class RequestFailureDetector:
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:  # noqa: ARG002
         """Close an incident on request, as of the last tick."""
-        return self.alerts.resolve(incident_id, self.counter_set, reason)
+        events = []
+        for tracker in self._trackers.values():
+            events += tracker.resolve(incident_id, self.counter_set, reason)
+        return events
 
     def incidents(self) -> list[Incident]:
         """Return the open and the recently closed incidents."""
-        return list(self.alerts.all_incidents)
+        return [incident for tracker in self._trackers.values() for incident in tracker.all_incidents]
 
     def slow_to_detect(self) -> list[dict[str, object]]:
         """List the tables whose outage would take long to detect."""
@@ -262,7 +298,7 @@ class RequestFailureDetector:
         """Return the state to store in a snapshot."""
         return {
             "fleet": self.counter_set.state(),
-            "incidents": self.alerts.state(),
+            **{key: tracker.state() for key, tracker in self._trackers.items()},
             "failing": [[*key, reports] for key, reports in self._failure_reports.items()],
             "tell_attempts": sorted(self._attempt_reporters),
         }
@@ -270,7 +306,9 @@ class RequestFailureDetector:
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self.counter_set.load(state["fleet"])
-        self.alerts.load(state["incidents"])
+        for key, tracker in self._trackers.items():
+            if key in state:  # older releases stored only "incidents"
+                tracker.load(state[key])
         failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
         self._failure_reports = {(table, side): reports for table, side, reports in failing}
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}

@@ -2,6 +2,9 @@
 
 Slowness has its own objective and incidents, and does not affect availability. The latencies come from canaries, and
 from customers and servers that report request durations.
+
+A service gets one ticket (:mod:`cfa.detectors.counters.slow_tickets`). Slow tables are grouped, and page, like failing
+ones.
 """
 
 from bisect import bisect_left
@@ -21,10 +24,14 @@ from cfa.detectors.counters.request_failures import (
     RequestFailureDetector,
     StoredCounters,
 )
+from cfa.detectors.counters.slow_places import PlaceCounts, SlowPlaces
+from cfa.detectors.counters.slow_tickets import SlowTickets
+from cfa.detectors.counters.tracker import StoredAlerts
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import counted_name, is_check, owner_of
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
@@ -62,6 +69,8 @@ class SlowSpell(msgspec.Struct):
 
 class _StoredState(StoredCounters):
     spells: list[SlowSpell]
+    tickets: StoredAlerts
+    places: list[PlaceCounts]
 
 
 class SlowResponseDetector(RequestFailureDetector):
@@ -73,12 +82,21 @@ class SlowResponseDetector(RequestFailureDetector):
     stored_type = _StoredState
 
     def __init__(
-        self, region: str, slow: Mapping[str, SlowObjective], false_pages_per_year: float, triage: Triage
+        self,
+        region: str,
+        slow: Mapping[str, SlowObjective],
+        false_pages_per_year: float,
+        triage: Triage,
+        inventory: Inventory,
     ) -> None:
         objectives = {table: latency_objective.objective for table, latency_objective in slow.items()}
-        super().__init__((region, Objective(max(objectives.values()), objectives), false_pages_per_year, None), triage)
+        super().__init__(
+            (region, Objective(max(objectives.values()), objectives), false_pages_per_year, None), triage, inventory
+        )
         self._slow = slow
         self._spells: dict[tuple[str, str], SlowSpell] = {}
+        self._places = SlowPlaces()
+        self._trackers["tickets"] = SlowTickets(self._places, self._alert_context, self._is_already_reported)
 
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
@@ -91,7 +109,9 @@ class SlowResponseDetector(RequestFailureDetector):
             limit = self._limit(reading.series.table)
             if limit is not None and reading.latency and self._should_count(reading.series):
                 within = sum(reading.latency[: buckets_within(limit)])
-                self._count(reading, entry.received_at, (within, sum(reading.latency) - within, 0))
+                slow = sum(reading.latency) - within
+                self._count(reading, entry.received_at, (within, slow, 0))
+                self._places.count(reading.series, within, slow)
                 self._follow_spell(reading, buckets_within(limit))
 
     def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
@@ -111,6 +131,7 @@ class SlowResponseDetector(RequestFailureDetector):
         """Forget old spells, and evaluate the counts."""
         if self.counter_set.is_tick_due(at):
             self._spells = {key: spell for key, spell in self._spells.items() if at - spell.last_at < FORGET_SECONDS}
+            self._places.fade()
         return super().evaluate(at)
 
     def _examples(self, alert: CounterAlert) -> tuple[FailureExample, ...]:
@@ -134,10 +155,11 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return super().state() | {"spells": list(self._spells.values())}
+        return super().state() | {"spells": list(self._spells.values()), "places": self._places.state()}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         super().load(state)
+        self._places.load(state.get("places", []))
         spells = msgspec.convert(state.get("spells", []), list[SlowSpell])
         self._spells = {(spell.table, spell.endpoint): spell for spell in spells}

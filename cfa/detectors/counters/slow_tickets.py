@@ -1,0 +1,98 @@
+"""Keep one ticket for each service whose responses are slow, whichever parts and sources show it (pure).
+
+Each service is judged by its own counts alone. The ticket's scope is as narrow as the slowness: it may name one part, a
+zone and a version. Once the ticket is open its scope only widens, so that a mute of one part or zone hides no other.
+"""
+
+from collections.abc import Callable
+
+import numpy as np
+
+from cfa.detectors.counters.alert import CounterAlert
+from cfa.detectors.counters.columns import Rows
+from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
+from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.slow_places import SlowPlaces
+from cfa.detectors.counters.tracker import AlertTracker
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import AlarmSignal
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.incident import Severity
+
+
+class SlowTickets(AlertTracker):
+    """The alerts about slow services. An alert's rows may be of both vantages."""
+
+    def __init__(
+        self,
+        places: SlowPlaces,
+        context_of: Callable[[CounterAlert], AlertContext],
+        is_already_reported: Callable[[CounterAlert, Incident, float], bool],
+    ) -> None:
+        super().__init__(context_of, is_already_reported)
+        self._places = places
+
+    def _cover_failing_rows(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
+        alerts = {_service_of(alert): alert for alert in self.open}
+        for service, rows in _slow_rows_by_service(tick, counter_set).items():
+            if service in alerts:
+                alerts[service].widen(rows, counter_set)
+                continue
+            vantage = int(counter_set.table_index.vantage_of(rows)[0])
+            alert = CounterAlert(
+                vantage=vantage, kind="table", scope={"service": service}, rows=rows, since=float(tick.at)
+            )
+            self._start_alert(alert, tick, counter_set)
+
+        events = []
+        for alert in self.open:
+            scope_before = alert.scope
+            alert.scope = self._scope_of(alert, counter_set)
+            if alert.incident is not None and alert.scope != scope_before:
+                events += self._apply(alert, AlarmSignal.NEWS, "rescoped", tick.at, counter_set)
+        return events
+
+    def _scope_of(self, alert: CounterAlert, counter_set: CounterSet) -> dict[str, str]:
+        service = _service_of(alert)
+        first, *others = set(counter_set.names_of(alert.rows))
+        is_one_part = not others and part_of(first)  # checks are counted under a name without a part
+        scope = {"table": first} if is_one_part else {"service": service}
+        places = self._places.scope_of(service, counter_set.tables.allowed(alert.rows))
+        if alert.incident is None:
+            return scope | places
+        # While responses are fast again, the counts no longer show where they were slow.
+        is_recovering = alert.calm_since is not None
+        for key in ("zone", "version"):
+            if key in alert.scope and (is_recovering or places.get(key) == alert.scope[key]):
+                scope[key] = alert.scope[key]
+        return scope
+
+    def _previous_alert(self, alert: CounterAlert) -> CounterAlert | None:
+        same = [closed for closed in self.closed if _service_of(closed) == _service_of(alert)]
+        return same[-1] if same else None
+
+    def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
+        _, reason = super()._severity(alert, counter_set)
+        return "ticket", reason
+
+
+def _service_of(alert: CounterAlert) -> str:
+    return alert.scope.get("service") or owner_of(alert.scope["table"])
+
+
+def _slow_rows_by_service(tick: TickResult, counter_set: CounterSet) -> dict[str, Rows]:
+    """Return the rows of each service that the tick shows to be slow."""
+    # The parts of a service form a group of its name. The service-wide roll-ups, which come first, belong to none.
+    groups = np.array([""] * SERVICE_ROWS + [name for _, name in counter_set.table_index.groups for _ in range(2)])
+    rollups_of_rows = counter_set.rollup_of(tick.tables.rows)
+    with_evidence = np.union1d(rollups_of_rows, tick.rollups.rows)
+    slow_rows = {}
+    for service in np.unique(groups[with_evidence[counter_set.sums_parts[with_evidence]]]).tolist():
+        rows, rollups = tick.significant_among(groups[rollups_of_rows] == service, groups[tick.rollups.rows] == service)
+        if not len(rows):
+            # Many small tenants may show together what none of them shows alone.
+            burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
+            rows = burning[np.isin(counter_set.rollup_of(burning), rollups)]
+        if len(rows):
+            slow_rows[service] = rows
+    return slow_rows
