@@ -1,4 +1,4 @@
-"""Describe an incident found in request counts: failures that servers or customers report, or slowness (pure)."""
+"""Describe an incident found in request counts: failing tables, or slow responses (pure)."""
 
 from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
@@ -6,7 +6,8 @@ from cfa.messages.store import operations_text, services_in
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
-from fivenines_core.model.subject import STORE, part_of
+from fivenines_core.model.subject import STORE, owner_of, part_of
+from fivenines_core.wire.traffic import UNSPLIT
 
 PAUSE_SECONDS = 60.0
 """An incident's start may be rounded down by this much. Slowness that began even later has come back."""
@@ -53,9 +54,11 @@ def describe_slowness(situation: Situation) -> Description:
     slow = [(_slow_part(situation, example.endpoint), example.detail) for example in incident.examples]
     on_check = f" on {slow[0][0]}" if len(slow) == 1 and slow[0][0] and "service" in incident.scope else ""
     latencies = "; ".join(f"{part} {detail}".lstrip() for part, detail in slow[:MAX_NAMES])
+    zone = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
+    version = f" with version {incident.scope['version']}" if "version" in incident.scope else ""
     return Description(
         subject=f"{name}{where}",
-        title=f"{name}: slow responses{where or on_check}",
+        title=f"{name}: slow responses{where or on_check}{zone}{version}",
         lead=lead,
         services=services,
         facts=(Fact("Slow responses", latencies),) if slow else _worst_facts(situation),
@@ -65,13 +68,24 @@ def describe_slowness(situation: Situation) -> Description:
 
 
 def _slow_part(situation: Situation, name: str) -> str:
-    """Return the request of a check, or the short name of a route. Among several services, the full name says more."""
+    """Return the request of a check, or the name of a part. Among several services, the full name says more."""
     first, *others = services_in(situation.incident)
     if others:
         return name
     service = situation.inventory.services.get(first)
     check = service.checks.get(name) if service else None
-    return shorten(short_request(check.request), MAX_NAME_CHARS) if check and check.request else part_of(name)
+    if check:
+        return shorten(short_request(check.request), MAX_NAME_CHARS) if check.request else part_of(name)
+    return _labelled_part(situation, name) or part_of(name)
+
+
+def _labelled_part(situation: Situation, table: str) -> str:
+    """Return ``tenant acme`` for ``api/acme``, or "" if no label divides the service."""
+    service = situation.inventory.services.get(owner_of(table))
+    labels = set(service.part_labels.values()) - {""} if service else set()
+    if not labels or part_of(table) in ("", UNSPLIT):
+        return ""
+    return f"{' or '.join(sorted(labels))} {part_of(table)}"
 
 
 def _counts(situation: Situation) -> str:
@@ -80,9 +94,13 @@ def _counts(situation: Situation) -> str:
 
 
 def _where(situation: Situation) -> str:
-    """Name the one route or table, or say that there are several."""
+    """Name the one part or table, or say that there are several tables."""
     scope, tables = situation.incident.scope, situation.incident.blast_radius.tables
-    is_store = services_in(situation.incident) == (STORE,)
+    services = services_in(situation.incident)
+    if all(map(situation.inventory.has_traffic_alert, services)):
+        part = _labelled_part(situation, scope.get("table", ""))
+        return f" for {part}" if part else ""
+    is_store = services == (STORE,)
     if "table" in scope:
         return f" in table {scope['table']}" if is_store else f" on {part_of(scope['table'])}"
     if "group" in scope:

@@ -28,9 +28,11 @@ from fivenines_core.wire.incident import (
     Finding,
     IncidentEvidence,
     IncidentObservers,
+    RecoveryEvidence,
     ServerAssessment,
     Side,
 )
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Vantage
 
 VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
@@ -74,7 +76,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     is_server = vantage is Vantage.SERVER
     side: Side = "both" if alert.is_seen_by_both(counter_set) else "server" if is_server else "client"
     counts_text = f"{alert.bad} of {alert.attempts} requests failed" if is_server else "requests failed too"
-    return IncidentDetails(
+    details = IncidentDetails(
         source=Source.COUNTERS,
         scope=alert.scope,
         category="availability" if context.limit_ms is None else "latency",
@@ -112,6 +114,17 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         slow_ms=context.limit_ms,
         examples=context.examples,
     )
+    is_closed = alert.over_at != NEVER
+    if is_closed and alert.calm_since is not None and counter_set.is_part[alert.rows].any():
+        # A service's all-clear says how long it was affected, without the time that it took to be sure of the end.
+        details["recovery"] = RecoveryEvidence(
+            last_failure_at=alert.calm_since,
+            quiet_seconds=alert.over_at - alert.calm_since,
+            hosts=context.hosts,
+            successes=alert.calm_good,
+            share_at_most=jeffreys_interval(alert.calm_bad, max(1, alert.calm_good + alert.calm_bad))[1],
+        )
+    return details
 
 
 def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ...]:
