@@ -23,8 +23,9 @@ FAILED = "FAILED"
 NOT_RUN = "not run"
 SOURCE_CHANGED = "source changed"
 
-# The whole stack uses the default ports, so there can be only one. The other live parts mostly wait.
-WORKERS = dict.fromkeys(SIMULATED, "auto") | {"kills": "3", "deployments": "3", "stack": "0"}
+# The whole stack uses the default ports, so there can be only one. The tests of traffic share one trial.
+# The other live parts mostly wait.
+WORKERS = dict.fromkeys(SIMULATED, "auto") | {"kills": "3", "deployments": "3", "traffic": "0", "stack": "0"}
 
 
 @dataclass(frozen=True)
