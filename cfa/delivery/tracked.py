@@ -8,8 +8,10 @@ from cfa.delivery.record import Record
 from cfa.delivery.routes import Routes
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.incident import Incident, alerts_of
+from cfa.incidents.worsening import CATCHING_UP_SECONDS
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import AffectedService
+from fivenines_core.wire.marks import NEVER
 
 IsFailing = Callable[[Incident, str], bool]
 """A function that says whether the alert of a service in an incident fails at this moment."""
@@ -40,12 +42,16 @@ class TrackedIncident:
         self.incident = incident
 
     def failing_at(self, service: str) -> str:
-        """Return the checks, zone and address at which a service fails, as a text to compare with an earlier one."""
+        """Return where a service fails and who sees that, as a text to compare with an earlier one."""
         part = self.parts.get(service)
         if part is None:
             return ""
         # A scope holds the failing address under the key "router".
-        return " ".join((*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")))
+        places = [*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")]
+        # Traffic that only confirms an outage of the checks is no news.
+        if part.traffic and (not part.checks or part.traffic.since > (part.since or NEVER) + CATCHING_UP_SECONDS):
+            places += [*part.traffic_sources, part.scope.get("table", "")]
+        return " ".join(places)
 
 
 HoldBack = Callable[[TrackedIncident, str, float], bool]

@@ -67,6 +67,8 @@ class Evaluator(EvaluatorState):
         events = run("canaries", partial(self._detect_missing_canaries, is_reporting=_is_sign_of_life(entry)), self.at)
         for detector in self.counter_detectors:
             events += run("counters", detector.evaluate, self.at)
+        if self.traffic:
+            events += run("traffic", self.traffic.evaluate, self.feed_at)
 
         self._ingest(entry)
 
@@ -92,6 +94,9 @@ class Evaluator(EvaluatorState):
             run("counters", self._prepare_counters, entry)
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
+        is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.targets)
+        if self.traffic or (is_of_counters and self.config.inventory.services):
+            run("traffic", self.require_traffic().ingest, entry, self.feed_at)
         if entry.vantage is Vantage.CANARY:
             run("statistics", self._ingest_canary_entry, entry)
         elif entry.vantage is Vantage.SERVER:

@@ -46,6 +46,7 @@ from fivenines_core.wire.marks import NEVER
 if TYPE_CHECKING:
     from cfa.detectors.counters.request_failures import RequestFailureDetector
     from cfa.detectors.store.table_probes import TableProbeDetector
+    from cfa.detectors.traffic.detector import TrafficDetector
 
 
 class Detector(Protocol):
@@ -105,6 +106,7 @@ class EvaluatorState:
             expand_scope=self.scopes.expand,
             explaining_ids=self._explaining_ids,
             is_failing=self.is_failing,
+            fails_only_in_traffic=self._fails_only_in_traffic,
             is_watched=self._is_watched,
             total_failures=self._total_failures,
             widely_failing_since=self._widely_failing_since,
@@ -118,6 +120,8 @@ class EvaluatorState:
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
         self.rules = RuleDetector(config, self.faults)
+        self.traffic: TrafficDetector | None = None
+        """It judges the real requests of services, and reports to their alerts in ``checks``."""
         self.tables: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: RequestFailureDetector | None = None
@@ -153,6 +157,17 @@ class EvaluatorState:
     def counter_detectors(self) -> list["RequestFailureDetector"]:
         """Those of ``counters`` and ``slow`` that exist."""
         return [detector for detector in (self.counters, self.slow) if detector is not None]
+
+    def require_traffic(self) -> "TrafficDetector":
+        """Return ``traffic``, which is created if need be."""
+        if self.traffic is None:
+            from cfa.detectors.traffic.detector import TrafficDetector  # noqa: PLC0415
+
+            self.traffic = TrafficDetector(self.config, self.checks, self._paged_before_upgrade)
+        return self.traffic
+
+    def _paged_before_upgrade(self, table: str) -> Incident | None:
+        return self.counters.paged_before_upgrade(table) if self.counters else None
 
     def require_tables(self) -> "TableProbeDetector":
         """Return ``tables``, which is created if need be."""
@@ -255,6 +270,9 @@ class EvaluatorState:
         if incident.source is Source.CHECKS:
             return self.checks.is_watched(incident, service, at)
         return True
+
+    def _fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
+        return self.checks.fails_only_in_traffic(incident, service)
 
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         return self.checks.total_failures(incident, service)

@@ -67,6 +67,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
         "servers": evaluator.servers,
         "versions": evaluator.versions,
         **evaluator.detectors,
+        **({"traffic": evaluator.traffic} if evaluator.traffic else {}),
         "joins": evaluator.request_outcomes,
         "desk": evaluator.triage,
     }
@@ -126,9 +127,11 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     Renamed services get their current names. A location's results for a check are forgotten if the location was
     removed, or if the check's ``from`` setting no longer lists it.
     """
-    # These two detectors are created only on demand, and must exist before their state can be loaded.
+    # These detectors are created only on demand, and must exist before their state can be loaded.
     if "scan" in state:
         evaluator.require_tables()
+    if "traffic" in state:
+        evaluator.require_traffic()
     if "counters" in state:
         evaluator.require_counters()
     inventory = evaluator.config.inventory

@@ -13,7 +13,7 @@ from cfa.incidents.incident import Incident
 
 
 class TotalFailure(NamedTuple):
-    """A check that is down at all of its addresses."""
+    """A check that is down at all of its addresses, or a worsening of the real traffic under a name of its own."""
 
     check: str
     since: float
@@ -45,6 +45,8 @@ class Evidence:
 
     With ``NEVER`` as ``since``, a result of any age counts.
     """
+    fails_only_in_traffic: Callable[[Incident, str], bool] = lambda *_: False
+    """``(incident, service)``: return whether real requests are part of the alert, and none of its checks fails now."""
     is_watched: Callable[[Incident, str, float], bool] = lambda *_: True
     """``(incident, service, at)``: return whether the alert's failed results are still recent at the time ``at``.
 

@@ -33,6 +33,8 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
+TRAFFIC_RECONNECT_SECONDS = 30.0
+"""Failed requests outlast a needed service only if they are from more than this after its recovery."""
 FOLLOW_SECONDS = 300.0
 """A failure that begins later than this after a needed service's, plus its own interval, has another cause."""
 
@@ -247,6 +249,8 @@ class Needs:
     def _has_outlasted(self, incident: Incident, alert: AlertStatus, recovered_at: float, at: float) -> bool:
         """Return whether the alert still fails, in a probe that began ``page_after`` or more after ``recovered_at``."""
         due_at = recovered_at + self._page_after(alert)
+        if self._evidence.fails_only_in_traffic(incident, alert.service):
+            due_at = max(due_at, recovered_at + TRAFFIC_RECONNECT_SECONDS)
         return due_at <= at and self._evidence.is_failing(incident, alert.service, due_at)
 
     def _page_after(self, alert: AlertStatus) -> float:
@@ -281,11 +285,11 @@ class Needs:
     def results_of(self, service: str) -> NeededService:
         """Return the recent failures of a needed service.
 
-        They come from the service's checks. A service without checks is watched as a scheduled job or through request
-        counters, and its incidents of severity ``page`` count as its failures.
+        They come from the service's checks and traffic. Any other service is a scheduled job or has database tables,
+        and its incidents of severity ``page`` count as its failures.
         """
         settings = self._inventory.services.get(service)
-        if settings and settings.checks:
+        if settings and (settings.checks or (settings.part_labels and not settings.has_tables)):
             return self._evidence.needed(service)
         failures = []
         for _, incident, _ in self._alerts_of([service]):

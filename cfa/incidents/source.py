@@ -7,7 +7,7 @@ class Source(StrEnum):
     """The kind of evidence that opened an incident."""
 
     CHECKS = "checks"
-    """The results of checks. Only such an incident lists its failing services one by one, in ``affected``."""
+    """A service's checks or real traffic. Only such an incident lists its services one by one, in ``affected``."""
     JOB = "job"
     """The pings that a scheduled job, such as a nightly backup, sent or failed to send."""
     TABLE_PROBES = "table_probes"

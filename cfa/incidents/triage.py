@@ -25,14 +25,15 @@ from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.mute_reasons import mute_reason, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.review import Review
-from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering_part
+from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_part
 from cfa.incidents.source import Source
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.incident import AffectedService, Severity
+from fivenines_core.wire.incident import AffectedService, Severity, Span
 from fivenines_core.wire.marks import NEVER
 
+LATELY_SECONDS = 300.0
 MANY_ALERTS = 100
 """With more alerts than this, :meth:`Triage.review_all` does its work only once a second, not after each result."""
 
@@ -218,6 +219,13 @@ class Triage:
     def mutes_covering(self, part: AffectedService, severity: Severity, at: float) -> list[str]:
         """Return the ids of the active mutes that cover one service's part in an incident about checks."""
         return ids_covering_part(self.active_mutes(at), part, severity, self.expand_scope)
+
+    def times_muted(self, service: str, at: float) -> list[Span]:
+        """Return the start and end of the mutes of a whole service that have ended lately."""
+        windows = [mute.window(at - LATELY_SECONDS) for mute in self.mutes.values()]
+        ids = ids_covering(windows, {"service": service}, "page", ("read",), self.expand_scope)
+        spans = [(each.starts_at, min(each.ends_at, each.over_at)) for each in windows if each.id in ids]
+        return [(start, end) for start, end in spans if start < end <= at]
 
     def is_redundancy_reduced(self, scope: Mapping[str, str], at: float) -> bool:
         """Return whether something outside ``scope`` is under maintenance, leaving less to fall back on."""

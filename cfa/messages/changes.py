@@ -28,6 +28,7 @@ class _Wording(NamedTuple):
 
 _RECOVERED = "recovered"
 _CLOSED = "closed"
+_TRAFFIC_CHANGED = "traffic_changed"
 
 _OF_INCIDENT = {
     REMINDER: _Wording(sentence="Nobody has acknowledged this yet."),
@@ -58,6 +59,7 @@ _OF_SERVICES = {
     CAUSE_RECOVERED: _Wording("cause recovered", "{names} {has} not recovered yet, although {needed} is back."),
     _RECOVERED: _Wording("partly over", "{names} {is} back."),
     _CLOSED: _Wording("partly closed", "{names} {has} been closed without a confirmed recovery."),
+    _TRAFFIC_CHANGED: _Wording("failures changed", "What fails in {names} has changed."),
     CHANGED: _Wording("failures changed", "The failing checks or addresses of {names} have changed."),
 }
 """The wording of the changes of single services, the most important first."""
@@ -97,7 +99,7 @@ def _services_by_kind(situation: Situation, changes: Sequence[Change]) -> dict[s
 
 def _kind_of(change: Change, part: AffectedService) -> str:
     if part.state != "recovered":
-        return change.reason
+        return _TRAFFIC_CHANGED if change.reason == CHANGED and part.traffic else change.reason
     return _RECOVERED if part.has_recovered else _CLOSED
 
 

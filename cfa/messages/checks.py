@@ -1,4 +1,4 @@
-"""Describe an incident that a service's own checks found (pure)."""
+"""Describe an incident that a service's own checks or its real traffic showed (pure)."""
 
 from collections.abc import Iterator, Sequence
 
@@ -15,6 +15,7 @@ from cfa.messages.description import (
     went_down_at,
 )
 from cfa.messages.message import Fact, ServiceRow
+from cfa.messages.traffic import first_step, traffic_facts, who_sees_it
 from fivenines_core.model.formatting import duration, join_names, percent
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
@@ -44,7 +45,7 @@ def describe_checks(situation: Situation) -> Description:
         lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
         services=tuple(names),
         rows=tuple(rows) if len(parts) > 1 else (),
-        facts=(*responses, *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
+        facts=(*responses, *_traffic_facts(failing), *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
         steps=tuple(_steps(situation, failing)),
     )
 
@@ -87,6 +88,8 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
 
 def _is_partial(incident: Incident, part: AffectedService) -> bool:
     """Return whether only some of a service's probes fail. Older releases recorded only why the incident opened."""
+    if part.only_traffic:
+        return False
     return incident.reason in PARTIAL_REASONS if part.down_since is None else not part.down_since
 
 
@@ -108,10 +111,15 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     failing = [part for part in failing if not part.recovered_at]
     began = min(latest_start(part, incident) for part in failing)
     since = situation.since_time(began)
+    if len(failing) == 1 and (traffic := failing[0].only_traffic):
+        again = " again" if failing[0].returns else ""
+        return f"Failing{again} {since}. {who_sees_it(traffic)}."
     partial = [part for part in failing if _is_partial(incident, part)]
     if len(partial) == len(failing):
         return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
-    is_partly_up = partial or any(part.healthy_checks or part.healthy_addresses for part in failing)
+    is_partly_up = partial or any(
+        part.only_traffic or part.healthy_checks or part.healthy_addresses for part in failing
+    )
     state = "Failing" if is_partly_up else "Down"
     if incident.earlier or all(part.returns for part in failing):
         state += " again"
@@ -177,7 +185,9 @@ def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin
         text = _outcome(part)
         if text == "failing":
             text = part.summary
-            if with_origin:
+            if part.only_traffic:
+                text += f" at the {join_names(part.traffic_sources)}"
+            elif with_origin:
                 text += _origin(situation.inventory, part)
             if began_apart:
                 text += f", since {situation.time(began)}"
@@ -212,7 +222,19 @@ def _request_of(inventory: Inventory, part: AffectedService, check: str) -> str:
     return short_request(service.checks[check].request or check)
 
 
+def _traffic_facts(failing: Sequence[AffectedService]) -> Iterator[Fact]:
+    """Yield what the real requests of a single service show. Without a failing check, the lead says who sees it."""
+    part = failing[0]
+    if len(failing) > 1 or part.traffic is None:
+        return
+    if part.checks:
+        yield Fact("Traffic", who_sees_it(part.traffic))
+    yield from traffic_facts(part.traffic)
+
+
 def _healthy_facts(situation: Situation, part: AffectedService) -> Iterator[Fact]:
+    if part.only_traffic:
+        return
     requests = [_request_of(situation.inventory, part, check) for check in part.healthy_checks]
     if healthy := [*part.healthy_addresses, *requests]:
         yield Fact("Still healthy", some_of(healthy))
@@ -220,7 +242,7 @@ def _healthy_facts(situation: Situation, part: AffectedService) -> Iterator[Fact
 
 def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
     first = failing[0]
-    step = step_of(first.reason, first.status)
+    step = first_step(first.only_traffic) if first.only_traffic else step_of(first.reason, first.status)
     if situation.incident.cause:
         yield f"start with {situation.names([first.service])}: {step}"
     elif len(failing) > 1:
@@ -228,7 +250,7 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
         yield f"check {address}, which they share" if address else "check what these services have in common"
     else:
         yield step
-        if first.healthy_addresses:
+        if first.healthy_addresses and first.checks:
             place = first.scope.get("zone") or first.scope.get("router") or "the failing addresses"
             yield f"take {place} out of the load balancer or DNS meanwhile"
 

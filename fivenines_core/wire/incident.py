@@ -215,6 +215,16 @@ class AffectedService:
     acknowledged_by: str | None = None
 
     @property
+    def only_traffic(self) -> FailingTraffic | None:
+        """Its ``traffic``, if no check fails."""
+        return None if self.checks else self.traffic
+
+    @property
+    def traffic_sources(self) -> list[str]:
+        """The sources that see its real requests fail, in alphabetical order."""
+        return sorted(source.name for source in self.traffic.sources) if self.traffic else []
+
+    @property
     def has_recovered(self) -> bool:
         """True if good results have ended it, rather than an operator or its removal."""
         return self.state == "recovered" and self.end_reason in ("", "recovered", "blip", LEARNED_LATE)

@@ -8,6 +8,8 @@ The rules in the modules ``outage``, ``chronic`` and ``location`` create the ale
 :mod:`cfa.detectors.checks.groups` turns alerts into incidents.
 """
 
+from collections.abc import Collection
+from dataclasses import replace
 from enum import StrEnum
 from types import MappingProxyType
 from typing import Literal, NamedTuple, Self
@@ -22,6 +24,7 @@ from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
 from fivenines_core.wire.incident import LEARNED_LATE, FailureExample, Severity, Span
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
+from fivenines_core.wire.traffic import FailingTraffic
 
 AlertKind = Literal["outage", "chronic", "location"]
 
@@ -221,6 +224,8 @@ class Alert(msgspec.Struct, kw_only=True):
     returns: Returns | None = None
     """Set for an outage that came back soon after it was resolved. It counts each such new failure, or *return*."""
     has_fired: bool = False
+    fired_at: Timestamp = NEVER
+    """When it fired, or became a page."""
     ended_at: Timestamp | None = None
     """The time from which the service was up again."""
     end_reason: str = ""
@@ -230,6 +235,32 @@ class Alert(msgspec.Struct, kw_only=True):
     """The start and end of each of the service's previous alerts in the same open incident."""
     blip_seconds: float = 0.0
     """The downtime of earlier blips, if the alert would not yet have fired without them."""
+    traffic: FailingTraffic | None = None
+    """Set if it is a joint alert (:mod:`cfa.detectors.checks.joint`). ``counts`` are still those of its probes."""
+    traffic_failed_at: Timestamp = NEVER
+    """A time after which a real request has certainly failed."""
+    signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
+    """The sources that have seen it, and the parts that have failed. A failure with other signs is no return."""
+
+    @property
+    def last_failure_at(self) -> float:
+        """The time of the latest failed probe or request."""
+        return max(self.counts.last_failure_at, self.traffic_failed_at)
+
+    @property
+    def only_traffic(self) -> FailingTraffic | None:
+        """Its ``traffic``, if no check fails."""
+        return None if self.counts.failures else self.traffic
+
+    @property
+    def failures(self) -> int:
+        """The failed probes, or the failed requests if no check fails."""
+        return self.only_traffic.failures if self.only_traffic else self.counts.failures
+
+    @property
+    def attempts(self) -> int:
+        """The probes or requests among which ``failures`` were counted."""
+        return self.only_traffic.requests if self.only_traffic else self.counts.attempts
 
     @property
     def key(self) -> str:
@@ -296,6 +327,14 @@ class Alert(msgspec.Struct, kw_only=True):
         if self.returns and self.unbroken_since and self.has_fired:
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
 
+    def add_signs(self, signs: Collection[str]) -> None:
+        """Record how the service fails now. If that is a new way, a return need not last before it pages."""
+        if set(signs) <= set(self.signs):
+            return
+        self.signs = sorted({*self.signs, *signs})
+        if self.returns:
+            self.returns = replace(self.returns, lasting=self.returns.count)
+
     def continue_from(self, previous: "Alert") -> None:
         """Add the times and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
@@ -309,9 +348,10 @@ class Alert(msgspec.Struct, kw_only=True):
         if self.state is AlertState.FIRING:
             self.has_fired = True
 
-    def fire(self, reason: str) -> None:
+    def fire(self, reason: str, at: float) -> None:
         """Move the alert to the firing state, in which it notifies."""
         self.reason = reason
+        self.fired_at = at
         self.signal(Signal.DUE)
 
     def end(self, signal: Signal, up_since: float, reason: str) -> None:

@@ -1,5 +1,6 @@
 """Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from cfa.detectors.checks import extent
@@ -7,8 +8,9 @@ from cfa.detectors.checks.alert import Alert
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.record import UptimeRecorder
 from cfa.detectors.checks.results import StillHealthy
-from cfa.statistics.spans import clip, length, worst_of
+from cfa.statistics.spans import Stretch, clip, length, worst_of
 from fivenines_core.wire.incident import Worsening
+from fivenines_core.wire.traffic import FailingTraffic
 
 
 class AlertFigures(NamedTuple):
@@ -18,6 +20,7 @@ class AlertFigures(NamedTuple):
     worsening: Worsening | None
     downtime_seconds: float
     unwatched_seconds: float
+    traffic: FailingTraffic | None
 
 
 def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
@@ -31,14 +34,37 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     return AlertFigures(
         healthy=healthy,
         worsening=worsening,
-        downtime_seconds=_downtime_seconds(alert, recorder, now),
+        downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),
+        traffic=_traffic(alert, monitor, healthy),
         unwatched_seconds=_unwatched_seconds(alert, recorder, now),
     )
 
 
-def _downtime_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
+def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy) -> FailingTraffic | None:
+    """Return an alert's traffic, with the checks among the healthy sources if no probe has failed since it began."""
+    traffic = alert.only_traffic
+    if traffic is None or monitor is None or not healthy.checks:
+        return alert.traffic
+    if any(failure.example.at >= traffic.since for failure in monitor.votes.recent_failures):
+        return traffic
+    return replace(traffic, healthy_sources=(*traffic.healthy_sources, "checks"))
+
+
+def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:
+    """Return the downtime of an alert that is not on record yet, by the sources that count for uptime."""
+    if monitor is None:
+        return list(alert.stretches(now))
+    is_joint = alert is monitor.joint.alert
+    stretches = list(monitor.joint.stretches) if is_joint else []
+    if "checks" in monitor.votes.service.uptime_from:
+        for of_checks in monitor.members if is_joint else [alert]:
+            stretches += of_checks.stretches(now)
+    return stretches
+
+
+def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> float:
     """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
-    stretches = list(alert.stretches(now))
+    stretches = _open_stretches(alert, monitor, now)
     if alert.incident_id is not None:
         stretches += recorder.stretches_of(alert.service, alert.incident_id, since=alert.first_began_at)
     watched = recorder.watched.of_service(alert.service, since=min((each.start for each in stretches), default=now))

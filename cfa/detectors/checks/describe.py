@@ -19,6 +19,7 @@ from cfa.detectors.servers.server_view import side_of
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import Source
 from cfa.messages.checks import PARTIAL_REASONS
+from cfa.messages.traffic import REQUESTS_FAIL
 from cfa.statistics.objective import Objective, failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.wire.incident import (
@@ -66,6 +67,7 @@ def affected_service(alert: Alert) -> AffectedService:
         returns=alert.returns,
         end_reason=alert.end_reason,
         recovered_at=alert.recovered_at,
+        traffic=alert.traffic,
     )
 
 
@@ -112,9 +114,9 @@ def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
 
 def _down_since(alert: Alert) -> float:
     """Return since when all probes of a check have failed, or ``NEVER`` if only some probes fail."""
-    if alert.reason not in PARTIAL_REASONS:
+    if alert.reason not in PARTIAL_REASONS and alert.traffic is None:
         return alert.started_at
-    # The alert fired because some probes failed. It has a down_span only if the outage is now total.
+    # The alert fired because some probes or requests failed. It has a down_span only if the outage is now total.
     if alert.down_span is None:
         return NEVER
     start, _ = alert.down_span
@@ -188,6 +190,7 @@ class IncidentWriter:
             cause=cause.service if cause else None,
             affected=tuple(self.part_of(alert) for alert in everything),
         )
+        _add_traffic(details, everything)
         has_ended = not alerts
         if has_ended:
             details["recovery"] = _recovery(ended)
@@ -199,6 +202,7 @@ class IncidentWriter:
         example = typical_failure([alert])
         figures = self._figures_of(alert)
         healthy = figures.healthy
+        reason = example.reason if example else ""
         return replace(
             affected_service(alert),
             summary=how_it_fails([alert]),
@@ -208,9 +212,10 @@ class IncidentWriter:
             unwatched_seconds=figures.unwatched_seconds,
             blip_seconds=alert.blip_seconds,
             worsening=figures.worsening,
-            failures=counts.failures,
-            attempts=counts.attempts,
-            reason=example.reason if example else "",
+            traffic=figures.traffic,
+            failures=alert.failures,
+            attempts=alert.attempts,
+            reason=REQUESTS_FAIL if alert.only_traffic else reason,
             status=example.status if example else None,
             address=counts.endpoints[0] if len(counts.endpoints) == 1 else None,
             locations=tuple(sorted(counts.locations)),
@@ -250,8 +255,8 @@ class IncidentWriter:
         return {"region": self._region}
 
     def _evidence(self, alerts: Sequence[Alert]) -> IncidentEvidence:
-        failures = sum(alert.counts.failures for alert in alerts)
-        attempts = sum(alert.counts.attempts for alert in alerts)
+        failures = sum(alert.failures for alert in alerts)
+        attempts = sum(alert.attempts for alert in alerts)
         # The confidence interval of the share of attempts that fail.
         low, high = jeffreys_interval(failures, attempts) if attempts else (0.0, 0.0)
         return IncidentEvidence(
@@ -268,21 +273,35 @@ class IncidentWriter:
         """Return the fraction of its service's 30-day error budget that an alert has spent."""
         counts = alert.counts
         service = self._inventory.services.get(alert.service)
-        if service is not None and service.budget_failures:
+        if service is not None and service.budget_failures and not alert.only_traffic:
             return counts.planned_failures / service.budget_failures
-        # The service is not configured, so the rate of its probes is unknown. Its budget is estimated in time.
-        lasted_seconds = max(0.0, counts.last_failure_at - alert.started_at)
-        failing_seconds = lasted_seconds * counts.failures / max(1, counts.attempts)
+        # The rate of real requests, or of an unlisted service's probes, is unknown. The budget is estimated in time.
+        lasted_seconds = max(0.0, alert.last_failure_at - alert.started_at)
+        failing_seconds = lasted_seconds * alert.failures / max(1, alert.attempts)
         allowed_ratio = max(1e-12, self._objective.allowed(alert.service))  # an objective of 100 % allows 0
         allowed_seconds = allowed_ratio * BUDGET_SECONDS
         return failing_seconds / allowed_seconds
+
+
+def _add_traffic(details: IncidentDetails, alerts: Sequence[Alert]) -> None:
+    """Say whether servers, clients or both see the failure, if real requests are part of it."""
+    traffic = [alert.traffic for alert in alerts if alert.traffic]
+    sources = {source.name for each in traffic for source in each.sources}
+    do_checks_fail = not all(alert.only_traffic for alert in alerts)
+    if "servers" in sources:
+        details["side"] = "both" if do_checks_fail or "clients" in sources else "server"
+        details["servers"] = ServerAssessment(verdict="bad", detail="they count failed requests")
+    elif traffic and all("servers" in each.healthy_sources for each in traffic):
+        details["servers"] = ServerAssessment(verdict="ok", detail="their own counts do not show it")
+    if not do_checks_fail:
+        details["finding"] = "not_covered"
 
 
 def _recovery(alerts: Sequence[Alert]) -> RecoveryEvidence:
     """Return what was seen after the last failure. An alert that an operator closed may have no success to show."""
     successes = sum(alert.counts.successes_since for alert in alerts)
     return RecoveryEvidence(
-        last_failure_at=max(alert.counts.last_failure_at for alert in alerts),
+        last_failure_at=max(alert.last_failure_at for alert in alerts),
         quiet_seconds=min(_quiet_seconds(alert) for alert in alerts),
         successes=successes,
         hosts=tuple(sorted({host for alert in alerts for host in alert.counts.succeeding_hosts})),
@@ -296,4 +315,4 @@ def _quiet_seconds(alert: Alert) -> float:
     # work for recovery_seconds.
     if alert.has_fired and alert.end_reason == RECOVERED:
         return alert.recovery_seconds
-    return max(0.0, (alert.ended_at or NEVER) - alert.counts.last_failure_at)
+    return max(0.0, (alert.ended_at or NEVER) - alert.last_failure_at)

@@ -23,14 +23,17 @@ from cfa.detectors.checks.failures import failures_in
 from cfa.detectors.checks.group import GroupsState
 from cfa.detectors.checks.groups import IncidentGroups
 from cfa.detectors.checks.journey_runs import JourneyRuns
+from cfa.detectors.checks.late_traffic import past_outages
 from cfa.detectors.checks.monitor import MonitorState, ServiceMonitor
 from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedTime
 from cfa.detectors.checks.status import ServiceStatus
+from cfa.detectors.checks.traffic_report import TrafficReport
 from cfa.detectors.checks.votes import Environment
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
+from cfa.statistics.spans import Span
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.placement import IsGone, Placement
 from fivenines_core.model.subject import Subject, subject_of
@@ -46,6 +49,8 @@ An alert that fires or ends does not wait for it.
 """
 MAX_PAUSE_SECONDS = 2.0
 PRUNE_SECONDS = 600.0
+TRAFFIC_UNKNOWN_SECONDS = 180.0
+"""The age at which a count says nothing about the present: two samples a minute apart, and a minute of delay."""
 
 
 class _StoredState(msgspec.Struct):
@@ -83,6 +88,7 @@ class CheckDetector:
         )
         writer = IncidentWriter(config.region, inventory, self._objective, self._figures_of)
         self.groups = IncidentGroups(inventory, triage, writer, self._healthy_at)
+        self._triage = triage
         self.faults = triage.faults
         self.recorder = UptimeRecorder(inventory)
         self.journey_runs = JourneyRuns(service_by_check)
@@ -128,7 +134,7 @@ class CheckDetector:
                 self.faults.run(f"service {name}", monitor.evaluate, at)
         # Group after each evaluation, and at once if an alert has fired or ended.
         if self._ended or (self._active and (is_evaluation_due or has_news)):
-            return self._group(at)
+            return self.regroup(at)
         return []
 
     def _ingest_entry(self, entry: FeedEntry, at: float) -> bool:
@@ -172,12 +178,34 @@ class CheckDetector:
             self.recorder.record_result(subject.service, subject.check, second, at)
             monitor.record_failure(subject, failure, at)
 
-    def _group(self, at: float) -> list[IncidentEvent]:
+    # --- Traffic ---
+
+    def follow_traffic(self, service: str, report: TrafficReport, at: float) -> None:
+        """Apply a report of failing requests to a service's alert. Call :meth:`regroup` after the tick's last."""
+        monitor = self.monitor(service)
+        self._active[service] = monitor
+        for alert in monitor.check_alerts:
+            for failure in extent.total_failures(monitor, alert, self._now()):
+                if failure.has_lasted:
+                    monitor.joint.record_check_down(failure.since + monitor.votes.page_after(at))
+        needed = [self.monitor(name) for name in sorted(self._inventory.dependencies_of(service))]
+        past = past_outages(monitor, needed, self._triage.times_muted(service, at))
+        monitor.follow_traffic(report, lambda failure: any(outage.explains(failure) for outage in past), at)
+
+    def totally_down(self, service: str) -> list[Span]:
+        """Return the latest time in which all of a service's checks were down everywhere, if there was one."""
+        return extent.totally_down(self.monitor(service), self._now())
+
+    # --- Incidents and downtime ---
+
+    def regroup(self, at: float) -> list[IncidentEvent]:
         """Turn the monitors' alerts into incident events, and record the downtime of those that have ended."""
         late = []  # alerts of known outages, for which delayed results have shown more downtime
         for name in sorted(self._active):
             monitor = self._active[name]
             self._ended += monitor.take_ended()
+            for outage in self._outages(monitor.take_ended_members()):
+                self.recorder.record_outage(outage)
             late += monitor.take_late_downtime()
             if monitor.is_quiet:
                 del self._active[name]
@@ -187,15 +215,16 @@ class CheckDetector:
         self._ended = []
         # The recorder adds only the late downtime that it lacks, and that no open outage covers either.
         for outage in self._outages(late):
-            still_open = self._outages(self.monitor(outage.service).alerts)
+            still_open = self._open_outages_of(self.monitor(outage.service))
             self.recorder.record_late(outage, still_open)
         return events
 
     def _outages(self, alerts: list[Alert]) -> list[RecordedOutage]:
-        """Return the downtime of these alerts. An alert about a single location is not downtime of the service."""
+        """Return the downtime of these alerts."""
         outages = []
         for alert in alerts:
-            if alert.kind == "location":
+            # A single location's trouble is no downtime. A joint alert's is recorded by its members and its sources.
+            if alert.kind == "location" or alert.traffic:
                 continue
             try:
                 outages.append(recorded_outage(alert, self._now()))
@@ -205,7 +234,14 @@ class CheckDetector:
 
     def open_outages(self) -> list[RecordedOutage]:
         """Return the downtime of the open alerts, up to the latest report of a canary."""
-        return self._outages(self._alerts())
+        return [outage for name in sorted(self._active) for outage in self._open_outages_of(self._active[name])]
+
+    def _open_outages_of(self, monitor: ServiceMonitor) -> list[RecordedOutage]:
+        outages = self._outages(monitor.alerts)
+        if joint := monitor.joint.alert:
+            for outage in self._outages(monitor.members):
+                outages.append(msgspec.structs.replace(outage, incident=joint.incident_id))
+        return outages
 
     def _now(self) -> float:
         """Return the time of the latest report of any canary, which serves as the detector's clock."""
@@ -218,7 +254,7 @@ class CheckDetector:
         self._environment.attendance.forget_silent()
         for name, monitor in list(self._monitors.items()):
             monitor.prune(at)
-            if not monitor.results.checks and name not in self._active:
+            if not monitor.results.checks and name not in self._active and name not in self._inventory.services:
                 del self._monitors[name]
 
     def _figures_of(self, alert: Alert) -> AlertFigures:
@@ -229,6 +265,8 @@ class CheckDetector:
 
         A *target* is one check at one address. It has a *vote* for each location, with that location's latest results.
         """
+        if alert.only_traffic:
+            return alert.started_at
         targets = self.monitor(alert.service).votes.targets(alert.targets).values()
         votes = [vote for target in targets for vote in target.votes.values()]
         last_success_at = max((vote.good_at for vote in votes), default=NEVER)
@@ -254,7 +292,7 @@ class CheckDetector:
         events += self.groups.retract_open(cut_off, false_alerts, real_alerts, at)
         for monitor in self._active.values():
             monitor.evaluate(at)
-        return events + self._group(at)
+        return events + self.regroup(at)
 
     def forget_locations(self, is_gone: IsGone) -> None:
         """Forget the latest results of the locations that no longer run a check, so that they no longer count."""
@@ -268,7 +306,7 @@ class CheckDetector:
             return self.groups.resolve(incident_id, reason, at)
         for alert in alerts:
             self._monitors[alert.service].close(alert, reason, at)
-        return self._group(at)
+        return self.regroup(at)
 
     def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
         """Take over an open incident and its alerts from an older snapshot, and return the incident."""
@@ -284,12 +322,19 @@ class CheckDetector:
     def status(self, service: str, at: float) -> ServiceStatus | None:
         """Return a service's state by its checks, or None if none of them has a result."""
         monitor = self._monitors.get(service)
-        return monitor.status(at) if monitor else None
+        return monitor.status(at) if monitor and monitor.results.checks else None
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
         alert = self._alert_in(incident, service)
-        return alert is not None and alert.is_failing and alert.counts.last_failure_at >= since
+        return alert is not None and alert.is_failing and alert.last_failure_at >= since
+
+    def fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
+        """Return whether real requests are part of a service's alert in an incident, and no check fails now."""
+        alert = self._alert_in(incident, service)
+        if alert is None or alert.traffic is None:
+            return False
+        return not any(member.is_failing for member in self.monitor(service).members)
 
     def is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether recent probes still show a service's outage.
@@ -300,12 +345,20 @@ class CheckDetector:
         checks = [target.check for alert in monitor.alerts for target in alert.targets]
         # ``unknown_seconds`` is the age at which a check's result says nothing about the present.
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
+        if monitor.joint.failures:
+            max_age = max(max_age, TRAFFIC_UNKNOWN_SECONDS)
         return self.is_failing(incident, service, since=at - max_age)
 
     def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
-        """Return the checks of a service's alert in an incident that are down at all of their addresses."""
+        """Return the checks of a service's alert in an incident that are down everywhere, and its traffic's news."""
         alert = self._alert_in(incident, service)
-        return extent.total_failures(self.monitor(service), alert, self._now()) if alert else []
+        if alert is None:
+            return []
+        monitor = self.monitor(service)
+        failures = extent.total_failures(monitor, alert, self._now())
+        if alert.traffic and monitor.joint.worsening:
+            failures += monitor.joint.worsening.as_failures()
+        return failures
 
     def widely_failing_since(self, incident: Incident, service: str) -> float | None:
         """Return since when a service's alert in an incident has been wide enough to break other services, or None."""

@@ -4,10 +4,13 @@ A *target* is one check at one address, and its *votes* are the latest results o
 """
 
 from cfa.detectors.checks.alert import NO_ADDRESS, Alert, TargetKey
+from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS
+from cfa.statistics.spans import Span
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 
@@ -17,6 +20,8 @@ WIDE_SHARE = 0.5
 
 def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[TotalFailure]:
     """Return the checks of an outage's alert that are down at all of their addresses."""
+    if alert.traffic:
+        return [failure for member in monitor.members for failure in total_failures(monitor, member, now)]
     # Without a down_span, the service fails only some of its probes. Two failures in a row are normal then.
     if alert.kind != "outage" or alert.down_span is None:
         return []
@@ -54,6 +59,8 @@ def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worse
 
 def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> float | None:
     """Return since when a check has been down everywhere, or half of the requests have failed. None if neither holds."""
+    if alert.traffic:
+        return _widely_failing_with_traffic(monitor, now)
     if failures := total_failures(monitor, alert, now):
         return min(failure.since for failure in failures)
     targets = [target for check in monitor.results.checks for target in _deciding_targets(monitor, check, now)]
@@ -67,6 +74,27 @@ def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> f
         failing_targets = len(down)
         since = max((target.down_since for target in down), default=NEVER)
     return since if targets and failing_targets >= WIDE_SHARE * len(targets) else None
+
+
+def _widely_failing_with_traffic(monitor: ServiceMonitor, now: float) -> float | None:
+    starts = [widely_failing_since(monitor, member, now) for member in monitor.members if member.is_failing]
+    for failure in monitor.joint.failures:
+        if failure.part == WHOLE and failure.is_failing and failure.share >= WIDE_SHARE:
+            starts.append(failure.since)
+    return min((since for since in starts if since is not None), default=None)
+
+
+def totally_down(monitor: ServiceMonitor, now: float) -> list[Span]:
+    """Return the latest time in which every check was down at all of its addresses, if there was one."""
+    targets = [target for check in monitor.results.checks for target in _deciding_targets(monitor, check, now)]
+    if not targets or any(target.down_until == NEVER for target in targets):
+        return []
+    since = whole_second(max(target.down_from for target in targets))
+    until = whole_second(min(now if each.is_down else each.up_since or each.down_until for each in targets))
+    # Without a recent result, nobody knows whether the checks were still down.
+    overdue_seconds = max(monitor.results.timing(check).overdue_seconds for check in monitor.results.checks)
+    until = min(until, *(target.down_until + overdue_seconds for target in targets))
+    return [(since, until)] if since < until else []
 
 
 def _deciding_targets(monitor: ServiceMonitor, check: str, now: float) -> list[Target]:

@@ -58,10 +58,11 @@ class Group(msgspec.Struct):
 
 
 class Resolution(NamedTuple):
-    """The incident in which a service's page was resolved, and when."""
+    """The incident in which a service's page was resolved, when, and the ``signs`` of its alert."""
 
     incident_id: str
     at: Timestamp
+    signs: tuple[str, ...] = ("checks",)
 
 
 class GroupsState(msgspec.Struct):

@@ -238,11 +238,15 @@ class IncidentGroups:
             return None
         if at - resolution.at > RETURN_SECONDS or not self.state.is_known(resolution.incident_id):
             return None
+        # A failure of another tenant, or one that another source sees, is probably another fault.
+        if not set(alert.signs) <= set(resolution.signs):
+            return None
         return resolution.incident_id
 
     def _return(self, earlier_id: str, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
         """Put alerts that have returned into their earlier incident, or into a new one if that is about others now."""
         for alert in alerts:
+            alert.signs = list(self.state.resolved[alert.service].signs)
             alert.become_return()
         event_name: EventName = "reopened"
         if earlier_id not in self.state.open:
@@ -294,7 +298,7 @@ class IncidentGroups:
         """Return a group for an incident of returns. Later returns from the earlier incident are compared with it."""
         for service, resolution in self.state.resolved.items():
             if resolution.incident_id == earlier_id:
-                self.state.resolved[service] = Resolution(incident.id, resolution.at)
+                self.state.resolved[service] = resolution._replace(incident_id=incident.id)
         self.state.open[incident.id] = Group(incident)
         return self.state.open[incident.id]
 
@@ -387,7 +391,7 @@ class IncidentGroups:
         # Destinations have heard of the outage if it paged, or if it was an unmuted return, which sends an update.
         was_announced = status is not None and (status.has_paged or (status.returns > 0 and status.is_firing_unmuted))
         if was_announced and alert.end_reason == RECOVERED:
-            self.state.resolved[alert.service] = Resolution(incident_id, at)
+            self.state.resolved[alert.service] = Resolution(incident_id, at, tuple(alert.signs))
         else:
             # Nobody heard of this outage, or somebody resolved it by hand. The service's next outage pages as usual.
             self.state.resolved.pop(alert.service, None)
@@ -504,4 +508,4 @@ def _has_moved_or_ended(before: AffectedService, after: AffectedService | None) 
 
 def _outline(parts: Iterable[AffectedService]) -> dict[str, object]:
     """Return what triage and delivery must know of each part as soon as it changes."""
-    return {part.service: (part.state, part.scope, part.returns) for part in parts}
+    return {part.service: (part.state, part.scope, part.returns, part.traffic_sources) for part in parts}

@@ -9,25 +9,34 @@ alert, each with its own rule:
 * :mod:`~cfa.detectors.checks.chronic`: single probes fail now and then, more often than the objective allows. Such a
   failure is held as ``isolated`` for a moment, and counts only if no outage follows it.
 
+While the service's real requests fail, one :mod:`~cfa.detectors.checks.joint` alert stands for them and its checks.
+
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. An alert is usually
 ended by its rule. It also ends if an operator resolves it, if its check is removed, if its failures prove to be false,
 or if its address has left DNS and the check works at the other addresses.
 """
 
+from collections.abc import Callable
+
 import msgspec
 
 from cfa.detectors.checks.alert import NO_ADDRESS, RECOVERED, Alert, Failure, TargetKey
 from cfa.detectors.checks.chronic import ChronicRule
+from cfa.detectors.checks.joint import JointRule
 from cfa.detectors.checks.late import LateResults
 from cfa.detectors.checks.location import LocationRule
 from cfa.detectors.checks.outage import OutageRule
 from cfa.detectors.checks.status import ServiceStatus, status_of
 from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
 from cfa.detectors.checks.votes import Environment, ServiceVotes, VotesState
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.subject import Subject
 from fivenines_core.wire.series import CutOff
+
+SAME_FAULT_SECONDS = 300.0
+"""A chronic alert that began longer than this before the traffic failed is about another fault."""
 
 
 class MonitorState(msgspec.Struct, array_like=True):
@@ -37,12 +46,13 @@ class MonitorState(msgspec.Struct, array_like=True):
     outage: OutageRule = msgspec.field(default_factory=OutageRule)
     location: LocationRule = msgspec.field(default_factory=LocationRule)
     chronic: ChronicRule = msgspec.field(default_factory=ChronicRule)
+    joint: JointRule = msgspec.field(default_factory=JointRule)
 
 
 class ServiceMonitor:
     """The votes and alerts of one service. Alerts that have ended are kept until the detector takes them."""
 
-    __slots__ = ("_chronic", "_ended", "_location", "_outage", "results", "votes")
+    __slots__ = ("_chronic", "_ended", "_ended_members", "_location", "_outage", "joint", "results", "votes")
 
     def __init__(self, service: MonitoredService, environment: Environment, state: MonitorState) -> None:
         self.votes = ServiceVotes(service, environment, state.votes)
@@ -50,15 +60,32 @@ class ServiceMonitor:
         self._outage = state.outage
         self._location = state.location
         self._chronic = state.chronic
+        self.joint = state.joint
         self._ended: list[Alert] = []
+        self._ended_members: list[Alert] = []
 
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
-        return MonitorState(self.votes.stored(), self._outage, self._location, self._chronic)
+        return MonitorState(self.votes.stored(), self._outage, self._location, self._chronic, self.joint)
 
     @property
     def alerts(self) -> list[Alert]:
-        """The open alerts, pending or firing."""
+        """The open alerts that go into incidents, pending or firing."""
+        if self.joint.alert is None:
+            return self.check_alerts
+        return [self.joint.alert, *(alert for alert in self.check_alerts if not self._is_member(alert))]
+
+    @property
+    def members(self) -> list[Alert]:
+        """The open alerts of checks for which the joint alert stands."""
+        return [alert for alert in self.check_alerts if self._is_member(alert)]
+
+    def _is_member(self, alert: Alert) -> bool:
+        return self.joint.alert is not None and alert.kind != "location" and alert.incident_id is None
+
+    @property
+    def check_alerts(self) -> list[Alert]:
+        """The open alerts of the rules for checks."""
         return [alert for alert in (self._outage.alert, *self._location.alerts.values(), self._chronic.alert) if alert]
 
     @property
@@ -66,7 +93,7 @@ class ServiceMonitor:
         """True if nothing can change until the next failure."""
         if self.votes.suspects or self._location.alerts or self._chronic.alert or self._chronic.isolated:
             return False
-        return self._outage.is_quiet
+        return self._outage.is_quiet and self.joint.alert is None
 
     @property
     def has_news(self) -> bool:
@@ -78,6 +105,21 @@ class ServiceMonitor:
         ended = self._ended
         self._ended = []
         return ended
+
+    def take_ended_members(self) -> list[Alert]:
+        """Return the members that have ended since the last call. Their downtime is to be recorded."""
+        ended = self._ended_members
+        self._ended_members = []
+        return ended
+
+    def _keep_ended(self, alerts: list[Alert]) -> None:
+        for alert in alerts:
+            if self.joint.alert and self._is_member(alert):
+                self.joint.record_member_end(alert)
+                alert.incident_id = self.joint.alert.incident_id
+                self._ended_members.append(alert)
+            else:
+                self._ended.append(alert)
 
     def take_late_downtime(self) -> list[Alert]:
         """Return the past outages for which late results have revealed more downtime since the last call.
@@ -108,7 +150,7 @@ class ServiceMonitor:
         if tally := self._outage.recent_results.get(subject.location):
             tally.add(second, successes=count)
         key = TargetKey.of(subject)
-        for alert in self.alerts:
+        for alert in self.check_alerts:
             # A chronic alert is about the whole service. The others are not diluted by its healthy checks.
             concerns_target = key in self.votes.suspects or alert.kind == "chronic"
             concerns_location = alert.kind != "location" or alert.location == subject.location
@@ -140,7 +182,7 @@ class ServiceMonitor:
 
         # A failure that another host of its location contradicts says nothing about the service.
         is_outvoted = effect == "outvoted"
-        for alert in self.alerts:
+        for alert in self.check_alerts:
             is_about_service = alert.kind != "location"
             if alert.location == subject.location or (is_about_service and not is_outvoted):
                 alert.counts.add_failure(failure)
@@ -174,6 +216,50 @@ class ServiceMonitor:
             # Add the time that this failure stands for to the chronic alert's estimated downtime.
             votes.sample(self._chronic.alert, [failure])
 
+    # --- Traffic ---
+
+    def follow_traffic(self, report: TrafficReport, is_past: Callable[[TrafficFailure], bool], now: float) -> None:
+        """Apply a tick's report. A failure that ``is_past`` belongs to an outage that is over, and opens no alert."""
+        joint = self.joint
+        joint.failures = [failure for failure in report.failures if not failure.end_reason]
+        joint.stretches = list(report.stretches)
+        if joint.alert is None:
+            self._open_joint([each for each in joint.failures if each.has_failed_in_tick], is_past)
+        if joint.alert:
+            joint.apply(joint.alert, report, now)
+            self._follow_joint(now)
+
+    def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:
+        if not failures:
+            return
+        since = min(failure.since for failure in failures)
+        outage = self._outage.alert
+        chronic = self._chronic.alert
+        due = [failure for failure in failures if failure.is_due and not is_past(failure)]
+        # An alert of the checks takes in traffic at once, so that it does not end while requests still fail.
+        if outage and outage.has_fired:
+            self.joint.take_over(outage)
+        elif chronic and chronic.started_at >= since - SAME_FAULT_SECONDS and not (outage and outage.incident_id):
+            self.joint.take_over(chronic)
+        elif outage and outage.incident_id:
+            # Another service's page has named this one while it was pending, so its own page belongs there.
+            if any(failure.severity == "page" for failure in due):
+                self.joint.take_over(outage)
+        elif due:
+            self.joint.open(self.votes.service.name, min(failure.since for failure in due))
+
+    def _follow_joint(self, now: float) -> None:
+        alert = self.joint.alert
+        if alert is None:
+            return
+        # Probes take an hour to show that a low rate of failures is over. Real requests have shown it by now.
+        chronic = self._chronic.alert
+        if chronic and self._is_member(chronic) and self.joint.has_traffic_recovered_after(chronic.last_failure_at):
+            self.close(chronic, RECOVERED, chronic.last_failure_at)
+        has_ended = self.joint.follow(alert, self.members, now)
+        if has_ended:
+            self._ended.append(alert)
+
     # --- Time ---
 
     def evaluate(self, now: float) -> None:
@@ -186,11 +272,12 @@ class ServiceMonitor:
         ended_outages = self._outage.evaluate(votes, now)
         self._follow_outage(ended_outages)
         self._ended += self._location.evaluate(votes, now)
-        self._ended += self._chronic.evaluate(votes, now)
+        self._keep_ended(self._chronic.evaluate(votes, now))
         votes.clear_suspects(keep=set(self._failing_targets()), now=now)
+        self._follow_joint(now)
 
     def _failing_targets(self) -> list[TargetKey]:
-        return [key for alert in self.alerts for key in alert.targets]
+        return [key for alert in self.check_alerts for key in alert.targets]
 
     def _count_votes(self, key: TargetKey, now: float) -> Target:
         """Count the votes on a target, let the outage and location rules act on the result, and return the target."""
@@ -212,7 +299,7 @@ class ServiceMonitor:
             if not outage.has_fired:
                 # Burn rates concern the whole service. The first target only gives a chronic alert a target to name.
                 self._chronic.apply_burn_rates(self.votes, outage.targets[0])
-        self._ended += ended
+        self._keep_ended(ended)
 
     # --- Ends without a good result ---
 
@@ -232,7 +319,7 @@ class ServiceMonitor:
             return
 
         self.votes.drop(key)
-        for alert in self.alerts:
+        for alert in self.check_alerts:
             if key not in alert.targets:
                 continue
             alert.targets.remove(key)
@@ -247,11 +334,17 @@ class ServiceMonitor:
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
         alert.close(reason, now)
+        if alert is self.joint.alert:
+            for member in self.members:
+                self.close(member, reason, now)
+            self.joint = JointRule(closed_at=now)
+            self._ended.append(alert)
+            return
         self._remove(alert)
         if alert.kind != "chronic" and self._outage.alert is None:
             # The downtime so far has been dealt with, and must not count towards the next page.
             self.votes.history.restart(now)
-        self._ended.append(alert)
+        self._keep_ended([alert])
 
     def retract(self, cut_off: CutOff) -> list[Alert]:
         """Forget the failures of a cut-off, and remove and return the alerts that began with them.
@@ -259,7 +352,7 @@ class ServiceMonitor:
         In a cut-off, the machine that runs fivenines had lost its own network, so its canaries failed for no fault of
         the service.
         """
-        false_alerts = [alert for alert in self.alerts if alert.began_in(cut_off)]
+        false_alerts = [alert for alert in self.check_alerts if alert.began_in(cut_off)]
         for alert in false_alerts:
             self._remove(alert)
         had_false_failures = bool(false_alerts)

@@ -5,11 +5,16 @@ the maintenance explains a failure of shop. The summary comes from the results t
 incident yet. A *target* is one check at one address, and its *votes* are the latest results of each location.
 """
 
+from math import inf
+
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.vote import Timing
 from cfa.incidents.followers import NeededService
 from fivenines_core.wire.marks import NEVER
+
+TRAFFIC_LAG_SECONDS = 30.0
+"""The time that a failure takes to show in the counts of a service without checks."""
 
 
 def as_needed(monitor: ServiceMonitor) -> NeededService:
@@ -30,6 +35,15 @@ def as_needed(monitor: ServiceMonitor) -> NeededService:
         # A target must fail twice before it counts as down. The first result takes up to overdue_seconds, and the
         # second up to another interval and timeout.
         lag_seconds = max(lag_seconds, timing.overdue_seconds + timing.interval_seconds + timing.timeout_seconds)
+
+    joint = monitor.joint
+    if joint.last_outage:
+        failures.append(joint.last_outage)
+    for failure in joint.failures:
+        if failure.severity != "ticket":
+            failures.append((failure.since, inf if failure.is_failing else failure.until))
+    if not healthy_at_by_check and monitor.votes.service.part_labels:
+        lag_seconds = TRAFFIC_LAG_SECONDS
     return NeededService(failures, min(healthy_at_by_check.values(), default=NEVER), lag_seconds)
 
 

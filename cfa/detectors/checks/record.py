@@ -18,7 +18,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
-from fivenines_core.wire.traffic import EvidenceSource
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
@@ -107,6 +107,7 @@ class UptimeRecorder:
         self._checks = {
             name: check for service in inventory.services.values() for name, check in service.checks.items()
         }
+        self._services = inventory.services
         self.watched = WatchedTime()
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
@@ -165,7 +166,7 @@ class UptimeRecorder:
             self.outages.setdefault(outage.service, {})[outage.id] = outage
 
     def record_outage(self, outage: RecordedOutage) -> None:
-        """Add or replace an outage that has ended."""
+        """Add or replace an outage. Those of checks come here once they have ended, and those of traffic as they grow."""
         self.load([outage])
         self._unsaved.append(outage)
 
@@ -175,7 +176,8 @@ class UptimeRecorder:
         If 12:00 to 12:05 is on record and ``late`` lasts from 12:00 to 12:08, then 12:05 to 12:08 is added, under the
         incident of the known outage.
         """
-        known = (*open_outages, *self.outages.get(late.service, {}).values())
+        ended = [outage for outage in self.outages.get(late.service, {}).values() if outage.source == "checks"]
+        known = (*open_outages, *ended)
         overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
         # An outage belongs to one incident, so the first match is taken. Open outages come first.
         incident = overlapping[0].incident if overlapping else None
@@ -192,7 +194,9 @@ class UptimeRecorder:
         """Return a service's recorded downtime in an incident, without the outages that ended before ``since``."""
         outages = self.outages.get(service, {}).values()
         own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
-        return [stretch for outage in own for stretch in outage.stretches]
+        settings = self._services.get(service)
+        sources = settings.uptime_from if settings else ALL_SOURCES
+        return [stretch for outage in own if outage.source in sources for stretch in outage.stretches]
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 
 from cfa.detectors.checks.alert import MAX_EXAMPLES, RECOVERY_REASONS, Alert
 from cfa.messages.description import example_of, failure_phrase, on_request
+from cfa.messages.traffic import how_requests_fail
 from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
 from fivenines_core.wire.incident import FailureExample, IncidentEvidence
 from fivenines_core.wire.marks import NEVER
@@ -56,7 +57,7 @@ def how_it_fails(alerts: Sequence[Alert]) -> str:
     """
     typical = typical_failure(alerts)
     if typical is None:
-        return ""
+        return _how_requests_fail(alerts)
     response = failure_phrase(typical.reason, [typical])  # such as "HTTP 500"
     on_which_request = on_request([typical])  # such as " on POST /orders"
     examples = examples_of(alerts)
@@ -69,6 +70,13 @@ def how_it_fails(alerts: Sequence[Alert]) -> str:
     if len(failing_checks) > 1:
         return f"{response} on {len(failing_checks)} checks"
     return response + on_which_request
+
+
+def _how_requests_fail(alerts: Sequence[Alert]) -> str:
+    traffic = [alert.traffic for alert in alerts if alert.traffic]
+    if len(traffic) == 1:
+        return how_requests_fail(traffic[0])
+    return "requests fail" if traffic else ""
 
 
 def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
@@ -120,7 +128,9 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
     everything = [*subjects, *recovered]
     started_at = min(alert.started_at for alert in everything)
     is_open = subjects[0].ended_at is None  # the subjects are either all open or all ended
-    if is_open:
+    if is_open and subjects[0].only_traffic:
+        clauses = [f"{lead} since {time_of_day(started_at)}"]
+    elif is_open:
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(started_at)}"]
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
@@ -128,7 +138,10 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
         clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at)}"]
 
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
-    clauses.append(f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}")
+    if any(alert.only_traffic for alert in everything):
+        clauses.append(f"{evidence.failures} of {evidence.attempts} requests")
+    else:
+        clauses.append(f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}")
     if len(subjects) > MAX_NAMES:
         listed = ", ".join(alert.service for alert in subjects[:MAX_LISTED_SERVICES])
         ellipsis = " …" if len(subjects) > MAX_LISTED_SERVICES else ""

@@ -245,7 +245,7 @@ class ServiceVotes:
 
     def fire(self, alert: Alert, reason: str) -> None:
         """Make an alert notify."""
-        alert.fire(reason)
+        alert.fire(reason, self.environment.attendance.reported_at)
         self.update_scope(alert)
 
     # --- Forgetting ---

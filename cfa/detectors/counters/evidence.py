@@ -32,6 +32,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from math import log
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
@@ -170,6 +171,40 @@ class BulkSequentialTest:
         self.r[rows] = 0
         self.failed[rows] = False
         self.weighed[rows] = self.good[rows]
+
+
+class SequentialTest(msgspec.Struct, array_like=True):
+    """The same test for a single row, in a form that can be stored with its owner."""
+
+    allowed: float = 0.0
+    """The allowed failure ratio for which ``states`` were computed."""
+    states: list[float] = []
+    has_last_failed: bool = False
+    pending_successes: int = 0
+
+    def add_successes(self, good: int) -> None:
+        """Add successes, to be applied at the next update."""
+        self.pending_successes += good
+
+    def update(self, bad: int, good: int, allowed: float) -> float:
+        """Apply the pending successes, ``bad`` failures and ``good`` successes. Return the logarithm of the score M."""
+        if allowed != self.allowed:
+            self.allowed = allowed
+            self.states = [0.0] * WIDTH
+        factors, level = _factors_of(allowed), np.zeros(1, np.uint16)
+        r, failed = np.array([self.states]), np.array([self.has_last_failed])
+        r, failed = _apply_successes(r, failed, np.array([self.pending_successes]), factors, level)
+        r, failed = _apply_failures(r, failed, np.array([bad]), factors, level)
+        r, failed = _apply_successes(r, failed, np.array([good]), factors, level)
+        self.states = r[0].tolist()
+        self.has_last_failed = bool(failed[0])
+        self.pending_successes = 0
+        return log(max(float(r.mean()), 1e-300))
+
+
+@lru_cache(maxsize=1024)
+def _factors_of(allowed: float) -> LikelihoodFactors:
+    return likelihood_factors(np.array([allowed]))
 
 
 def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: float) -> Floats:

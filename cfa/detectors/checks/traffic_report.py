@@ -1,0 +1,79 @@
+"""Define what :mod:`cfa.detectors.traffic` tells a service's alert every ten seconds, in a *tick* (pure).
+
+A *part* is a tenant or a route. A *count* is the increase of a counter between two samples, which may be a minute
+apart. So the time of a failed request is known only to lie within its count.
+"""
+
+import msgspec
+
+from cfa.statistics.spans import Span, Stretch
+from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
+
+WHOLE = ""
+"""The name under which all parts of a service are judged together."""
+
+
+class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
+    """A part, or the whole, that fails by the counts of one source."""
+
+    source: TrafficSource
+    part: str
+    severity: Severity
+    """It is ``watch`` until the failure has lasted for long enough."""
+    first_count: Span
+    last_count: Span
+    """The times that its first and its latest count with a failure cover."""
+    worked_at: Timestamp
+    """The part is known to have worked until then."""
+    share: float
+    """The share of the part's latest requests that failed."""
+    held_share: float
+    held_since: Timestamp
+    """At least ``held_share`` has failed for the last half minute or so, and may have done since this time."""
+    is_new: bool
+    """True in the tick in which it was found."""
+    has_failed_in_tick: bool
+    is_failing: bool
+    """False once the part seems to work again."""
+    end_reason: str = ""
+    """Set in its last report."""
+
+    @property
+    def since(self) -> float:
+        """The best guess for its start."""
+        return sum(self.first_count) / 2
+
+    @property
+    def until(self) -> float:
+        """The best guess for the time of its latest failed request."""
+        return sum(self.last_count) / 2
+
+    @property
+    def began_by(self) -> float:
+        """A time by which it had certainly begun."""
+        _, until = self.first_count
+        return until
+
+    @property
+    def failed_after(self) -> float:
+        """A time after which a request has certainly failed."""
+        since, _ = self.last_count
+        return since
+
+    @property
+    def is_due(self) -> bool:
+        """True if it deserves a page or a ticket."""
+        return self.severity != "watch"
+
+
+class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
+    """The failures of one service's traffic."""
+
+    failures: tuple[TrafficFailure, ...]
+    parts: tuple[str, ...]
+    """The parts to which they are limited. ``WHOLE`` is among them if a source sees a general failure."""
+    description: FailingTraffic
+    stretches: tuple[Stretch, ...]
+    """Their downtime so far, by each source that counts for uptime."""

@@ -1,0 +1,101 @@
+"""Say who sees a service's failing traffic, how much of it fails, and where (pure)."""
+
+from collections.abc import Mapping
+
+from cfa.detectors.checks.traffic_report import WHOLE
+from cfa.detectors.counters.policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
+from cfa.detectors.traffic.source import SourceTraffic
+from cfa.detectors.traffic.tally import Tally, total
+from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
+
+MAX_WORST_PARTS = 3
+SAME_FAULT_FACTOR = 1.5
+"""If one source sees up to this many times the other's share, the other's diagnosis holds for both."""
+MIN_MISSING_FAILURES = 5
+"""A source is called healthy only if it would have counted this many failures at the worst source's share."""
+
+Sources = Mapping[TrafficSource, SourceTraffic]
+
+
+def failing_parts(source: SourceTraffic) -> set[str]:
+    """Return the parts to which a source's failure is limited, or just ``WHOLE`` if it is not limited to any."""
+    failures = source.failures
+    named = failures.keys() - {WHOLE}
+    # A mild failure of one tenant must not make a silenced tenant's page into a page for the service.
+    paging = {name for name in named if failures[name].severity == "page"}
+    is_general = WHOLE in failures and source.places.fails_beyond(paging or named)
+    if not named or is_general or (len(paging or named) > 1 and source.places.are_nearly_all(named)):
+        return {WHOLE}
+    return paging or named
+
+
+def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client: str | None) -> FailingTraffic:
+    """Describe the open failures. ``labels`` says what each source's parts are, such as ``tenant``."""
+    failing = {name: source for name, source in sources.items() if source.failures}
+    shares = {name: _share_of(source) for name, source in failing.items()}
+    worst_name = max(shares, key=lambda name: shares[name])
+    worst = failing[worst_name]
+    worst_share = shares[worst_name]
+
+    # The other source may see the failure too, although its own test has not proved that yet.
+    healthy = []
+    latest = _latest(worst)
+    for name in sorted(sources.keys() - failing.keys()):
+        requests, failures = sources[name].counts.between(latest.since, latest.until)
+        expected = worst_share * requests
+        if failures >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
+            shares[name] = failures / requests
+        elif expected >= MIN_MISSING_FAILURES:
+            healthy.append(name)
+
+    # A balancer may know neither tenants nor zones, so the servers supply those if they see the same failure.
+    alike = [name for name in failing if shares[name] * SAME_FAULT_FACTOR >= worst_share]
+    by_part = next((name for name in (worst_name, *alike) if labels.get(name)), worst_name)
+    with_same_label = [source for name, source in failing.items() if labels.get(name) == labels.get(by_part)]
+    parts = {part for source in with_same_label for part in failing_parts(source)}
+    servers = failing["servers"].places if "servers" in alike else None
+    counted = _counted(worst)
+    return FailingTraffic(
+        since=min(source.failing.first_failure_at for source in failing.values()),
+        sources=_worst_first(shares),
+        healthy_sources=tuple(healthy),
+        failures=counted.bad,
+        requests=counted.requests,
+        part_label=labels.get(by_part, ""),
+        worst_parts=_worst_parts(failing[by_part]),
+        only_part=min(parts) if len(parts) == 1 and WHOLE not in parts else None,
+        zone=servers.concentration("zone") if servers else None,
+        version=servers.concentration("version") if servers else None,
+        lone_client=lone_client,
+    )
+
+
+def _latest(source: SourceTraffic) -> Tally:
+    return max((failure.latest for failure in source.failures.values()), key=lambda tally: tally.bad)
+
+
+def _counted(source: SourceTraffic) -> Tally:
+    """Return the requests of the whole since it began to fail, or else those of the failing parts."""
+    failures = source.failures
+    if WHOLE in failures:
+        return failures[WHOLE].counted
+    return total(failure.counted for failure in failures.values())
+
+
+def _share_of(source: SourceTraffic) -> float:
+    """Return the failed share of all the service's requests, of late."""
+    if whole := source.failures.get(WHOLE):
+        return whole.latest.share
+    latest = _latest(source)
+    requests, failures = source.counts.between(latest.since, latest.until)
+    return failures / requests if requests else latest.share
+
+
+def _worst_parts(source: SourceTraffic) -> tuple[FailedShare, ...]:
+    shares = {name: failure.latest.share for name, failure in source.failures.items() if name != WHOLE}
+    return _worst_first(shares)[:MAX_WORST_PARTS]
+
+
+def _worst_first(shares: Mapping[str, float] | Mapping[TrafficSource, float]) -> tuple[FailedShare, ...]:
+    each = [FailedShare(name, share) for name, share in shares.items()]
+    return tuple(sorted(each, key=lambda failed: (-failed.share, failed.name)))

@@ -1,0 +1,167 @@
+"""Follow one part's failure after the test has found it: how long it lasts, how bad it is, and when it is over (pure).
+
+Times come from what the counts cover, and not from the clock. So a source that cannot be read proves nothing.
+"""
+
+import msgspec
+
+from cfa.config.policy import BUDGET_PERIOD_SECONDS, MAX_QUIET_SECONDS, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS, TICKET_SECONDS
+from cfa.detectors.counters.recovery import clear_ratio, shows_recovery
+from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.impact import RESPONSE_SECONDS, FailureTrend, projected_budget_burn
+from cfa.statistics.objective import jeffreys_interval
+from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+QUIET_SECONDS = 20.0
+"""The least time without failures that ends a failure."""
+MISSING_TO_SEEM_WELL = 5
+MISSING_TO_END = 10
+"""A part seems well, and its failure can end, once so many expected failures have not come."""
+RARE_RECOVERY_CHANCE = 0.001
+"""A part with few requests has recovered after a long quiet time, if its successes are this unlikely to be luck."""
+MAX_SAMPLE_SECONDS = 60.0
+"""A count that covers more than this follows a gap. It does not show how often the counter is read."""
+KEPT_TICKS = 18
+
+
+class PartFailure(msgspec.Struct, kw_only=True):
+    """An open failure of a part, or of the whole, as one source counts it."""
+
+    found_at: Timestamp
+    worked_at: Timestamp = NEVER
+    """The part is known to have worked until then."""
+    earlier_seconds: float = 0.0
+    """The length of recent failures that were too short to report. They count towards the wait."""
+    counted: Tally = Tally()
+    """The requests from its first to its latest failing tick."""
+    recent: list[Tally] = []
+    """The last few of those ticks."""
+    quiet: Tally = Tally()
+    """The requests since then."""
+    worst_burst: int = 0
+    """The most failures in two ticks in a row. That may be a failover, which is no trend."""
+    peak_share: float = 0.0
+    severity: Severity = "watch"
+    """It is ``watch`` until the failure has lasted, and never falls."""
+
+    @property
+    def seconds(self) -> float:
+        """The time from its first failure to its latest."""
+        return self.counted.last_failure_at - self.counted.first_failure_at
+
+    @property
+    def sample_seconds(self) -> float:
+        """The time between two samples of the failing counter."""
+        since, until = self.counted.last_failing
+        return min(until - since, MAX_SAMPLE_SECONDS)
+
+    def add(self, tick: Tally, allowed: float) -> bool:
+        """Add a tick's requests, and return whether they continue the failure. The objective has ``allowed`` fail."""
+        if tick.share <= self._quiet_share(allowed):
+            self.quiet += tick
+            return False
+        if self.quiet.requests:
+            self.recent.append(self.quiet)
+        self.recent = [*self.recent, tick][-KEPT_TICKS:]
+        self.counted += self.quiet + tick
+        self.quiet = Tally()
+        self.worst_burst = max(self.worst_burst, total(self.recent[-2:]).bad)
+        self.peak_share = max(self.peak_share, self.held_share)
+        return True
+
+    # --- How bad it is ---
+
+    def _latest_ticks(self) -> list[Tally]:
+        """Return the latest ticks that cover half a minute, and a sample of each replica before and after it."""
+        oldest = self.counted.until - SUSTAINED_SECONDS - self.sample_seconds
+        count = 1
+        while count < len(self.recent) and self.recent[-count].since > oldest:
+            count += 1
+        return self.recent[-count:]
+
+    @property
+    def latest(self) -> Tally:
+        """The requests of the latest ticks. The first and the last are left out, as they may be half healthy."""
+        ticks = self._latest_ticks()
+        inner = total(ticks[1:-1])
+        return inner if inner.bad else total(ticks)
+
+    @property
+    def held_share(self) -> float:
+        """The share that has failed throughout the latest ticks, so that a single burst does not raise it."""
+        ticks = self._latest_ticks()
+        # A burst can show in two ticks, which must not be in different halves.
+        half = max(1, (len(ticks) - 1) // 2)
+        return min(total(ticks[:half]).sure_share, total(ticks[-half:]).sure_share, self.latest.sure_share)
+
+    def judge(self, wait_seconds: float, allowed: float) -> None:
+        """Raise the severity, if the failure has lasted for long enough."""
+        lasted_seconds = self.earlier_seconds + self.seconds
+        if lasted_seconds < wait_seconds or self.severity == "page":
+            return
+        if self._deserves_page(allowed):
+            self.severity = "page"
+        elif lasted_seconds >= TICKET_SECONDS:
+            self.severity = "ticket"
+
+    def _deserves_page(self, allowed: float) -> bool:
+        if max(self.counted.sure_share, self.held_share) >= PAGE_FAILURE_RATIO:
+            return True
+        # Apart from the worst burst, only the lower confidence bound counts, so that chance makes no trend.
+        other_requests = self.counted.requests - self.worst_burst
+        other_share, _ = jeffreys_interval(self.counted.bad - self.worst_burst, max(1, other_requests))
+        trend = FailureTrend(
+            failures=self.worst_burst + other_share * other_requests,
+            attempts=self.counted.requests,
+            tail=0,
+            worst=self.worst_burst,
+            seconds=self.counted.until - self.counted.since,
+        )
+        # Hours of a mild failure must not dilute a new and severe one.
+        has_become_severe = self.severity == "ticket" and self.held_share >= 2 * _paging_share(allowed)
+        return has_become_severe or projected_budget_burn(trend, allowed) >= PAGE_BUDGET_FRACTION
+
+    # --- Its end ---
+
+    def _quiet_share(self, allowed: float) -> float:
+        """Return the share up to which a tick looks healthy: far less than has failed, and too little to page."""
+        if not self.counted.bad:
+            return 0.0
+        far_less = clear_ratio(max(self.counted.share, self.peak_share))
+        return max(allowed, min(far_less, _paging_share(allowed)) / 2)
+
+    @property
+    def _quiet_seconds(self) -> float:
+        _, failed_until = self.counted.last_failing
+        return self.quiet.until - failed_until
+
+    @property
+    def _expected_share(self) -> float:
+        """The share that would fail if nothing had changed since the latest ticks."""
+        return self.latest.share if self.latest.bad >= MISSING_TO_END else self.counted.share
+
+    @property
+    def is_failing(self) -> bool:
+        """False once the part seems to work again, although that has yet to be confirmed."""
+        missing_failures = self.quiet.requests * self._expected_share
+        return missing_failures < MISSING_TO_SEEM_WELL or self._quiet_seconds < TICK_SECONDS + self.sample_seconds
+
+    def has_recovered(self, allowed: float) -> bool:
+        """Return whether the requests since the last failing tick show that the failure is over."""
+        # Prometheus reports each replica once in its interval, and the healthy ones in between.
+        if self._quiet_seconds < max(QUIET_SECONDS, 2 * self.sample_seconds):
+            return False
+        share = self._expected_share
+        quiet = self.quiet
+        if self._quiet_seconds >= MAX_QUIET_SECONDS and (1 - share) ** quiet.good <= RARE_RECOVERY_CHANCE:
+            is_within_objective = quiet.share <= allowed
+            if is_within_objective:
+                return True
+        return quiet.requests * share >= MISSING_TO_END and shows_recovery(quiet.bad, quiet.requests, share)
+
+
+def _paging_share(allowed: float) -> float:
+    """Return the share of failures that would spend enough of the budget for a page before anybody could act."""
+    return PAGE_BUDGET_FRACTION * allowed * BUDGET_PERIOD_SECONDS / (SUSTAINED_SECONDS + RESPONSE_SECONDS)

@@ -1,0 +1,110 @@
+"""Find where one source's failures are concentrated: in some parts, a zone, a version or a client (pure)."""
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from typing import Literal, NamedTuple
+
+import msgspec
+
+from cfa.statistics.objective import Verdict, verdict
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+Dimension = Literal["part", "zone", "version", "host"]
+
+KEPT_TICKS = 6
+FORGET_SECONDS = 600.0
+NEGLIGIBLE = 0.1
+"""Next to a number or a share of failures, one that is smaller by this factor does not matter."""
+MIN_MISSING_FAILURES = 10
+"""The other places are known to work if they would have had this many failures at the worst one's rate."""
+LASTING_TICKS = 3
+"""A single burst shows in fewer ticks than this."""
+LONE_CLIENT_SHARE = 0.1
+MIN_OTHER_CLIENTS = 2
+
+
+class _Counts(NamedTuple):
+    requests: Counter[str]
+    failures: Counter[str]
+
+
+class _Breakdown(msgspec.Struct, array_like=True):
+    """The requests and the failures up to the tick ``at``, by dimension and place."""
+
+    at: Timestamp = NEVER
+    requests: dict[Dimension, dict[str, int]] = {}
+    failures: dict[Dimension, dict[str, int]] = {}
+
+
+class Places(msgspec.Struct):
+    """The latest ticks with failures. Each includes the healthy ticks just before it."""
+
+    ticks: list[_Breakdown] = []
+    arriving: _Breakdown = msgspec.field(default_factory=_Breakdown)
+
+    def add(self, places: Mapping[Dimension, str], good: int, bad: int) -> None:
+        """Add a count."""
+        for dimension, place in places.items():
+            _increase(self.arriving.requests.setdefault(dimension, {}), place, good + bad)
+            if bad:
+                _increase(self.arriving.failures.setdefault(dimension, {}), place, bad)
+
+    def tick(self, failing_since: float | None, now: float) -> None:
+        """End a tick. ``failing_since`` is the start of the source's failure, if it has one."""
+        if self.arriving.failures:
+            self.arriving.at = now
+            self.ticks.append(self.arriving)
+            self.arriving = _Breakdown()
+        elif failing_since is None:
+            self.arriving = _Breakdown()
+        oldest = failing_since or now - FORGET_SECONDS
+        self.ticks = [tick for tick in self.ticks if tick.at >= oldest][-KEPT_TICKS:]
+
+    def _counts(self, dimension: Dimension) -> _Counts:
+        counts = _Counts(Counter(), Counter())
+        for tick in self.ticks:
+            counts.requests.update(tick.requests.get(dimension, {}))
+            counts.failures.update(tick.failures.get(dimension, {}))
+        return counts
+
+    def concentration(self, dimension: Dimension) -> str | None:
+        """Return the one place that has nearly all failures while others work, or None."""
+        requests, failures = self._counts(dimension)
+        if not failures:
+            return None
+        [(place, own_failures)] = failures.most_common(1)
+        other_failures = failures.total() - own_failures
+        expected_elsewhere = (requests.total() - requests[place]) * own_failures / requests[place]
+        do_others_work = expected_elsewhere >= MIN_MISSING_FAILURES
+        if place and do_others_work and other_failures <= NEGLIGIBLE * min(own_failures, expected_elsewhere):
+            return place
+        return None
+
+    def lone_client(self, allowed: float) -> str | None:
+        """Return a small client that fails while several others meet the objective, or None."""
+        host = self.concentration("host")
+        requests, failures = self._counts("host")
+        if host is None or requests[host] >= LONE_CLIENT_SHARE * requests.total():
+            return None
+        del requests[host], failures[host]
+        do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
+        return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
+
+    def fails_beyond(self, parts: Collection[str]) -> bool:
+        """Return whether other parts than these keep having failures that matter."""
+        count = 0
+        for tick in self.ticks:
+            failures = tick.failures["part"]
+            elsewhere = sum(bad for part, bad in failures.items() if part not in parts)
+            if elsewhere > NEGLIGIBLE * sum(failures.values()):
+                count += 1
+        return count > 0 and count >= min(LASTING_TICKS, len(self.ticks))
+
+    def are_nearly_all(self, parts: Collection[str]) -> bool:
+        """Return whether these parts have nearly all requests."""
+        requests, _ = self._counts("part")
+        return sum(requests[part] for part in parts) >= (1 - NEGLIGIBLE) * requests.total()
+
+
+def _increase(counts: dict[str, int], place: str, count: int) -> None:
+    counts[place] = counts.get(place, 0) + count

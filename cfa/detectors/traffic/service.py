@@ -1,0 +1,179 @@
+"""Judge one service's traffic at each tick, and measure its outages (pure)."""
+
+from collections.abc import Sequence
+
+import msgspec
+
+from cfa.detectors.checks.record import RecordedOutage
+from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS
+from cfa.detectors.traffic.describe import describe, failing_parts
+from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
+from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.own_probes import OwnProbes
+from cfa.detectors.traffic.part import Limits
+from cfa.detectors.traffic.source import SourceTraffic
+from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.statistics.spans import Span
+from fivenines_core.model.formatting import percent
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.wire.traffic import TrafficSource
+
+MIN_ALLOWED = 1e-9
+"""The test needs a share above zero, even for an objective of 100 %."""
+
+
+class ServiceTraffic(msgspec.Struct):
+    """The sources of one service, and its own probes by route."""
+
+    sources: dict[TrafficSource, SourceTraffic] = {}
+    probes: dict[str, OwnProbes] = {}
+    lone_client: str | None = None
+
+    @property
+    def has_failures(self) -> bool:
+        """True if a source has an open failure."""
+        return any(source.failures for source in self.sources.values())
+
+    def source(self, name: TrafficSource) -> SourceTraffic:
+        """Return a source, which is created if it is new."""
+        if name not in self.sources:
+            self.sources[name] = SourceTraffic()
+        return self.sources[name]
+
+    def tick(self, service: MonitoredService, false_pages_per_year: float, now: float) -> None:
+        """Judge the counts that have arrived. The parts share the service's allowance of false pages."""
+        part_count = sum(len(source.parts) for source in self.sources.values())
+        limits = Limits(
+            allowed=_allowed(service),
+            wait_seconds=max(SUSTAINED_SECONDS, service.page_after_seconds or 0.0),
+            false_pages_per_year=false_pages_per_year / max(1, part_count),
+        )
+        for name, source in self.sources.items():
+            source.is_configured |= name in service.part_labels
+            source.tick(limits, now)
+
+        failing = [name for name, source in self.sources.items() if source.failures]
+        self.lone_client = None
+        if failing == ["clients"]:
+            self.lone_client = self.sources["clients"].places.lone_client(limits.allowed)
+
+    # --- The report to the alert ---
+
+    def report(self, service: MonitoredService, now: float) -> TrafficReport:
+        """Describe the open failures, of which there must be one. Those that are over have their ``end_reason``."""
+        failures = []
+        parts = set()
+        for name, source in self.sources.items():
+            reasons = source.end_reasons(_allowed(service), now)
+            if source.is_configured and name not in service.part_labels:
+                reasons = dict.fromkeys(source.failures, NO_LONGER_WATCHED)
+            for part, failure in source.failures.items():
+                failures.append(self._failure(name, part, failure, reasons.get(part, ""), now))
+            if source.failures:
+                parts |= failing_parts(source)
+        charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
+        return TrafficReport(
+            failures=tuple(failures),
+            parts=tuple(sorted(parts)),
+            description=describe(self.sources, service.part_labels, self.lone_client),
+            stretches=tuple(stretch for outage in charged if outage for stretch in outage.stretches),
+        )
+
+    def _failure(
+        self, source: TrafficSource, part: str, failure: PartFailure, end_reason: str, now: float
+    ) -> TrafficFailure:
+        counted = failure.counted
+        severity = failure.severity
+        if self.lone_client and severity == "page":
+            severity = "ticket"
+        return TrafficFailure(
+            source=source,
+            part=part,
+            severity=severity,
+            first_count=counted.first_failing,
+            last_count=counted.last_failing,
+            worked_at=failure.worked_at,
+            share=failure.latest.share,
+            held_share=failure.held_share,
+            held_since=failure.latest.since - TICK_SECONDS - failure.sample_seconds,
+            is_new=failure.found_at == now,
+            has_failed_in_tick=self.sources[source].parts[part].failed_at == now,
+            is_failing=failure.is_failing,
+            end_reason=end_reason,
+        )
+
+    def end_failures(self, report: TrafficReport) -> None:
+        """Forget the failures whose end the alert has been told."""
+        for failure in report.failures:
+            if failure.end_reason:
+                self.sources[failure.source].parts[failure.part].end_failure()
+
+    def end_failures_found_by(self, at: float) -> None:
+        """Forget the failures that an operator's resolve has dealt with. If they go on, they are found anew."""
+        for source in self.sources.values():
+            for name, failure in source.failures.items():
+                if failure.found_at <= at:
+                    source.parts[name].end_failure()
+
+    # --- Downtime ---
+
+    def measure(self, service: str, totally_down: Sequence[Span], now: float) -> list[RecordedOutage]:
+        """Bring each source's outage up to date. Return those that have given way to a lone client's, or the reverse."""
+        replaced = []
+        for name, source in self.sources.items():
+            if not source.failures:
+                continue
+            since, _ = source.failing.first_failing
+            _, until = source.failing.last_failing
+            is_lone_client = self.lone_client is not None
+            outage = source.outage
+            if outage and outage.is_reported and outage.is_lone_client != is_lone_client:
+                replaced.append(_recorded(outage, name, is_ongoing=False))
+                since = outage.until
+                outage = None
+            if outage is None:
+                # What failed before the oldest count that is still kept is left to the scattered failures.
+                since = min(until, max(since, now - KEPT_SECONDS))
+                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", service=service, since=since)
+            outage.is_lone_client = is_lone_client
+            outage.until = max(outage.until, until)
+            outage.is_reported |= any(failure.severity != "watch" for failure in source.failures.values())
+            outage.measure(source.counts, totally_down, now)
+            source.outage = outage
+        return replaced
+
+    def take_records(self, incident: str | None) -> list[RecordedOutage]:
+        """Return the outages to put on record, and forget those that are over. ``incident`` is that of the alert."""
+        records = []
+        for name, source in self.sources.items():
+            outage = source.outage
+            if outage is None:
+                continue
+            if incident:
+                outage.incident = outage.incident or incident
+                outage.is_reported = True
+            if outage.is_reported:
+                is_ongoing = any(failure.is_failing for failure in source.failures.values())
+                records.append(_recorded(outage, name, is_ongoing=is_ongoing))
+            if not source.failures:
+                source.outage = None
+        return records
+
+
+def _allowed(service: MonitoredService) -> float:
+    return max(MIN_ALLOWED, 1.0 - service.objective)
+
+
+def _recorded(outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool) -> RecordedOutage:
+    share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
+    return RecordedOutage(
+        id=outage.id,
+        service=outage.service,
+        started_at=outage.since,
+        stretches=outage.stretches,
+        incident=outage.incident,
+        summary="one client failed" if outage.is_lone_client else f"{percent(share)} of requests failed",
+        is_ongoing=is_ongoing,
+        source=source,
+    )

@@ -1,0 +1,108 @@
+"""Follow all parts of one service as its servers, or its clients, count them (pure)."""
+
+from collections.abc import Mapping
+
+import msgspec
+
+from cfa.detectors.checks.alert import RECOVERED
+from cfa.detectors.checks.traffic_report import WHOLE
+from cfa.detectors.counters.policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
+from cfa.detectors.traffic.downtime import RecentCounts, TrafficOutage
+from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.part import Limits, PartTraffic
+from cfa.detectors.traffic.places import Dimension, Places
+from cfa.detectors.traffic.tally import Tally, total
+from cfa.incidents.removal import NO_RECENT_RESULTS
+from cfa.statistics.spans import Span
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+MAX_PARTS = 256
+"""Further parts count only in the whole. Scraped sources have fewer, so this limits only what is pushed."""
+FORGET_SECONDS = 86_400.0
+UNREAD_SECONDS = 3 * TICK_SECONDS
+"""The collector repeats every ten seconds which targets it can read. After this long without one, it can read none."""
+
+
+class SourceTraffic(msgspec.Struct, kw_only=True):
+    """One source of one service."""
+
+    is_configured: bool = False
+    """False for counts that are pushed under the service's name without any setting."""
+    parts: dict[str, PartTraffic] = {}
+    places: Places = msgspec.field(default_factory=Places)
+    counts: RecentCounts = msgspec.field(default_factory=RecentCounts)
+    outage: TrafficOutage | None = None
+    is_scraped: bool = False
+    read_at: Timestamp = NEVER
+    read_since: Timestamp = NEVER
+    """Some target of a scraped source has been read without a gap from ``read_since`` to ``read_at``."""
+
+    @property
+    def failures(self) -> dict[str, PartFailure]:
+        """The open failures, by part."""
+        return {name: part.failure for name, part in self.parts.items() if part.failure}
+
+    @property
+    def failing(self) -> Tally:
+        """A tally whose times are those of all open failures. Its counts mean nothing, as the whole is among them."""
+        return total(failure.counted for failure in self.failures.values())
+
+    def record_scrape(self, at: float, *, is_read: bool) -> None:
+        """Note that one of the source's targets was scraped, or could not be."""
+        self.is_scraped = True
+        if not is_read:
+            return
+        if at - self.read_at > UNREAD_SECONDS:
+            self.read_since = at
+        self.read_at = at
+
+    def add(self, places: Mapping[Dimension, str], good: int, bad: int, covered: Span) -> None:
+        """Add a count to its part and to the whole."""
+        self.places.add(places, good, bad)
+        count = Tally.of_count(good, bad, covered)
+        for name in dict.fromkeys((WHOLE, places["part"])):
+            if name not in self.parts and len(self.parts) < MAX_PARTS:
+                self.parts[name] = PartTraffic()
+            if name in self.parts:
+                self.parts[name].arriving += count
+
+    def tick(self, limits: Limits, now: float) -> None:
+        """Judge the counts that have arrived."""
+        for name, part in list(self.parts.items()):
+            part.tick(limits, now)
+            if part.failure is None and now - part.requested_at > FORGET_SECONDS:
+                del self.parts[name]
+        self.places.tick(self.failing.first_failure_at if self.failures else None, now)
+
+    # --- Ends ---
+
+    def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
+        """Return the parts whose failure is over, each with the reason."""
+        failures = self.failures
+        whole = failures.get(WHOLE)
+        recovered_whole = whole if whole and whole.has_recovered(allowed) else None
+        reasons = {}
+        for name, failure in failures.items():
+            if failure.has_recovered(allowed) or (recovered_whole and _has_shared_fate(failure, recovered_whole)):
+                reasons[name] = RECOVERED
+            elif self._has_no_requests(self.parts[name], failure, now):
+                reasons[name] = NO_RECENT_RESULTS
+        return reasons
+
+    def _has_no_requests(self, part: PartTraffic, failure: PartFailure, now: float) -> bool:
+        """Return whether the source has been read for a long time without a request for this part."""
+        read_until = self.read_at if self.is_scraped else now
+        idle_seconds = read_until - max(part.requested_at, self.read_since)
+        usual_pause = failure.seconds / failure.counted.requests
+        return idle_seconds >= max(VANISHED_SECONDS, PAUSES_VANISHED * usual_pause)
+
+
+def _has_shared_fate(part: PartFailure, whole: PartFailure) -> bool:
+    """Return whether a part has failed only while the others did, and not much more.
+
+    The end of a total outage then need not wait for its smallest tenant to make enough requests.
+    """
+    others = Tally(whole.counted.good - part.counted.good, whole.counted.bad - part.counted.bad)
+    has_begun_earlier = part.counted.since < whole.counted.since
+    has_failed_later = part.counted.last_failure_at > whole.counted.last_failure_at
+    return not has_begun_earlier and not has_failed_later and 2 * others.share >= part.counted.sure_share

@@ -1,0 +1,77 @@
+"""Add up counts, and keep what they say about the times of their failures (pure)."""
+
+from collections.abc import Iterable
+from typing import Self
+
+import msgspec
+
+from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO
+from cfa.statistics.objective import jeffreys_interval
+from cfa.statistics.spans import Span
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+_NO_FAILURE: Span = (NEVER, NEVER)
+
+
+class Tally(msgspec.Struct, frozen=True, array_like=True):
+    """The sum of some counts, which together cover the time from ``since`` to ``until``."""
+
+    good: int = 0
+    bad: int = 0
+    since: Timestamp = NEVER
+    until: Timestamp = NEVER
+    first_failing: Span = _NO_FAILURE
+    last_failing: Span = _NO_FAILURE
+    """The times that the first and the last count with a failure cover."""
+
+    @classmethod
+    def of_count(cls, good: int, bad: int, covered: Span) -> Self:
+        """Return the tally of a single count."""
+        since, until = covered
+        failing = covered if bad else _NO_FAILURE
+        return cls(good, bad, since, until, failing, failing)
+
+    def __add__(self, other: "Tally") -> "Tally":
+        if not self.requests or not other.requests:
+            return self if self.requests else other
+        return Tally(
+            good=self.good + other.good,
+            bad=self.bad + other.bad,
+            since=min(self.since, other.since),
+            until=max(self.until, other.until),
+            first_failing=min((each.first_failing for each in (self, other) if each.bad), default=_NO_FAILURE),
+            last_failing=max(self.last_failing, other.last_failing),
+        )
+
+    @property
+    def requests(self) -> int:
+        """The good and the bad ones."""
+        return self.good + self.bad
+
+    @property
+    def share(self) -> float:
+        """The share of the requests that failed."""
+        return self.bad / max(1, self.requests)
+
+    @property
+    def sure_share(self) -> float:
+        """The same, but its lower confidence bound if there are only a few requests."""
+        if self.bad and self.requests < MIN_ATTEMPTS_FOR_RATIO:
+            low, _high = jeffreys_interval(self.bad, self.requests)
+            return low
+        return self.share
+
+    @property
+    def first_failure_at(self) -> float:
+        """The best guess for the time of the first failure, which is the middle of its count."""
+        return sum(self.first_failing) / 2
+
+    @property
+    def last_failure_at(self) -> float:
+        """The same for the last failure."""
+        return sum(self.last_failing) / 2
+
+
+def total(tallies: Iterable[Tally]) -> Tally:
+    """Return the sum of some tallies."""
+    return sum(tallies, Tally())

@@ -1,0 +1,64 @@
+"""Say who sees a service's real requests fail, and where to look first (pure)."""
+
+from collections.abc import Iterator
+
+from cfa.messages.description import MAX_NAME_CHARS
+from cfa.messages.message import Fact
+from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.plain_text import shorten
+from fivenines_core.wire.traffic import FailingTraffic
+
+REQUESTS_FAIL = "requests_fail"
+"""The failure reason of a service whose checks do not fail."""
+
+
+def how_requests_fail(traffic: FailingTraffic) -> str:
+    """Return a text such as ``20 % of requests fail``, or ``100 % of requests fail for tenant elm``."""
+    if traffic.lone_client:
+        return f"requests fail for the client {shorten(traffic.lone_client, MAX_NAME_CHARS)}"
+    for part in traffic.worst_parts:
+        if part.name == traffic.only_part:
+            return f"{percent(part.share)} of requests fail for {_label(traffic)} {shorten(part.name, MAX_NAME_CHARS)}"
+    return f"{percent(traffic.share)} of requests fail"
+
+
+def who_sees_it(traffic: FailingTraffic) -> str:
+    """Return a text such as ``20 % of all requests fail at the clients; servers and checks see nothing``."""
+    worst, *others = traffic.sources
+    text = f"{percent(worst.share)} of all requests fail at the {worst.name}"
+    for other in others:
+        text += f" and {percent(other.share)} at the {other.name}"
+    if traffic.healthy_sources:
+        text += f"; {join_names(traffic.healthy_sources)} see nothing"
+    return text
+
+
+def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
+    """Yield where the failures are concentrated, and the worst parts."""
+    places = [f"zone {traffic.zone}"] if traffic.zone else []
+    if traffic.version:
+        places.append(f"version {traffic.version}")
+    if places:
+        yield Fact("Concentrated in", ", ".join(places))
+    if traffic.worst_parts and not traffic.only_part:
+        parts = [f"{shorten(part.name, MAX_NAME_CHARS)} {percent(part.share)}" for part in traffic.worst_parts]
+        yield Fact(f"Worst by {_label(traffic)}", ", ".join(parts))
+
+
+def first_step(traffic: FailingTraffic) -> str:
+    """Say what to do first."""
+    if traffic.lone_client:
+        return "check that client and its network; the others work"
+    if "servers" in traffic.healthy_sources:
+        return "check what lies between clients and servers: the load balancer, DNS, the network"
+    if traffic.version:
+        return f"roll back version {traffic.version}, or check its log"
+    if traffic.zone:
+        return f"take {traffic.zone} out of the load balancer, then check its log"
+    if traffic.only_part:
+        return f"check the log for this {_label(traffic)}, and the last deployment"
+    return "check its log and its last deployment"
+
+
+def _label(traffic: FailingTraffic) -> str:
+    return traffic.part_label or "part"
