@@ -309,11 +309,12 @@ class CfaConfig(Frozen):
     def false_pages_each(self) -> float:
         """The false pages per year allowed to each detector: the total, divided equally among those in use.
 
-        The detectors for canary probes and for request counters always run. Those for checks, ``counters_feed`` and slow
-        responses run if they are configured.
+        The detectors for canary probes and for request counters always run. Those for checks, services' traffic,
+        ``counters_feed`` and slow responses run if they are configured.
         """
         has_checks = any(service.checks for service in self.inventory.services.values())
-        optional = (has_checks, self.counters_feed is not None, bool(self.objectives.slow))
+        has_traffic = any(service.part_labels for service in self.inventory.services.values())
+        optional = (has_checks, has_traffic, self.counters_feed is not None, bool(self.objectives.slow))
         return self.false_pages_per_year / (2 + sum(optional))
 
     @cached_property

@@ -1,11 +1,26 @@
 """Settings for metrics that customers' applications report: ``collector.customers`` in ``fivenines.yaml``."""
 
-from typing import Literal
+import re
+from typing import Annotated, Literal
+from urllib.parse import urlsplit
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from fivenines_core.model.settings import Host, Public
+from fivenines_core.model.settings import Holds, Host, Public
 from fivenines_core.wire.observation import Outcome
+
+_HOST_AND_PORT = re.compile(r"([\w.-]+|\[[0-9a-f:.]+\])(:[1-9]\d*)?")
+
+
+def _called_host(text: str) -> str:
+    host = text.lower()
+    if not _HOST_AND_PORT.fullmatch(host):
+        raise ValueError("write a host without scheme, path or wildcard, such as search.example or search.example:8443")
+    _ = urlsplit(f"//{host}").port  # raises ValueError if it is out of range
+    return host
+
+
+CalledHost = Annotated[str, AfterValidator(_called_host), Holds.PUBLIC]
 
 
 class CustomerConfig(BaseModel):
@@ -104,6 +119,11 @@ class CustomersConfig(BaseModel):
     )
     endpoints: dict[str, str] = Field(
         {}, description="Maps the host or host:port that applications call to the name of an endpoint."
+    )
+    service_hosts: dict[str, tuple[CalledHost, ...]] = Field(
+        {},
+        description="Maps a service to the hosts at which its clients call it, for OpenTelemetry's HTTP client "
+        "metrics. This is filled in from each service's `clients.hosts`.",
     )
     counters: tuple[CounterRule, ...] = Field(
         DEFAULT_RULES, description="The Prometheus counters to ingest from remote write."

@@ -1,7 +1,7 @@
 """Settings for the servers whose request counters the collector scrapes.
 
-These are either servers of the user's own services, or the routers and storage nodes of the bundled store (the demo
-database).
+These are either servers and clients of the user's own services, or the routers and storage nodes of the bundled store
+(the demo database).
 """
 
 import zlib
@@ -12,6 +12,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validat
 from collector.config.scrape_access import ScrapeAccess
 from collector.config.selector import parse_matchers, parse_selector
 from fivenines_core.model.settings import Public, Url
+from fivenines_core.wire.traffic import TrafficSource
 
 
 def _validate_selector(text: str) -> str:
@@ -45,6 +46,7 @@ def _validate_label_name(text: str) -> str:
     return text
 
 
+Selector = Annotated[str, AfterValidator(_validate_selector)]
 Matching = Annotated[str, AfterValidator(_validate_matchers)]
 
 
@@ -56,7 +58,8 @@ class ScrapeTarget(BaseModel):
     name: Public
     zone: Public
     role: str = Field(
-        description="The kind of server: router or node for the bundled demo database, or server for your own service."
+        description="The kind of server: router or node for the bundled demo database, or server or client for your "
+        "own service."
     )
     url: Url
     access: ScrapeAccess | None = Field(None, description="The login, headers and TLS settings, if any are needed.")
@@ -86,7 +89,7 @@ class CountedRequests(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    total: Annotated[str, AfterValidator(_validate_selector)] = Field(
+    total: Selector = Field(
         description='the counter of all requests, such as shop_requests_total or shop_requests_total{method!="OPTIONS"}'
     )
     bad: Matching = Field(description='the labels of requests that the service failed, such as code=~"5.."')
@@ -115,18 +118,16 @@ class CountedRequests(BaseModel):
 
 
 class ServiceCounters(CountedRequests):
-    """The request counters of one service's servers, and the targets to read them from."""
+    """The request counters of one service's servers or clients, and the targets to read them from."""
 
     service: Public = Field(min_length=1, max_length=64)
+    counted_by: TrafficSource = Field(
+        "servers", description="Who counts the requests: the service's own servers, or the clients that call it."
+    )
     source: Literal["page", "prometheus"] = Field(
         "page",
         description="With page, the targets are the servers' own metrics pages. With prometheus, the targets are "
         "Prometheus servers to query.",
     )
     targets: tuple[ScrapeTarget, ...] = ()
-    asked: tuple[str, ...] = Field(
-        (),
-        description="The parts of the service, such as URL paths, that canaries already probe with checks. The "
-        "servers' counts for these parts are ignored, because they include the canaries' own "
-        "requests.",
-    )
+    asked: tuple[str, ...] = Field((), description="Has no effect: the parts that checks probe are counted too.")

@@ -19,8 +19,8 @@ COLLECTOR = "collector"
 class ScrapeSubmission:
     """Data that the collector scraped from servers. Unlike a batch, it has no sender or sequence number.
 
-    ``readings`` are the servers' request counts, and ``targets`` the state of each scraped server. ``fates`` are the
-    routers' reports on what happened to requests that failed for a client.
+    ``readings`` are the request counts of servers or of clients, and ``targets`` the state of each scraped server.
+    ``fates`` are the routers' reports on what happened to requests that failed for a client.
 
     ``unobserved`` records the scrapes that returned nothing, with the server's name as the endpoint. These records are
     stored in the ledger but left out of the feed, because ``targets`` already shows that a server is not responding.
@@ -87,7 +87,7 @@ def build_feed_entry(
             received_at=received_at,
             host=COLLECTOR,
             zone=submission.zone,
-            vantage=Vantage.SERVER,
+            vantage=submission.readings[0].series.vantage if submission.readings else Vantage.SERVER,
             readings=submission.readings,
             targets=submission.targets,
             fates=submission.fates,

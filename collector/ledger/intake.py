@@ -133,7 +133,7 @@ class Intake:
         self.newest = self.issued = self.issued + 1
         self.received_at = feed_time(self.received_at, at)
         entry = build_feed_entry(submission, cursor=self.newest, received_at=self.received_at, excluded=tuple(excluded))
-        return entry, zlib.compress(codec.encode(entry), 1)
+        return entry, zlib.compress(codec.encode_readings(entry), 1)
 
     def _judge_health(self, batch: Batch, at: float) -> tuple[bool, HealthSpanRow | None]:
         """Return whether the host's probes of tables are untrusted, and the span to store for its health report.

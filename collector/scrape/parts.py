@@ -11,11 +11,12 @@ from functools import lru_cache
 from collector.config.scrape import ServiceCounters
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines_core.model.masking import path_tokens, without_secrets
+from fivenines_core.wire.traffic import UNSPLIT
 
 PARTS_MAX = 200
 """The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
-UNSPLIT, OTHER = "requests", "other"
-"""The component names for a service that has no ``part`` setting, and for all components beyond the limit."""
+OTHER = "other"
+"""The name of all components beyond the limit."""
 
 
 class ServiceComponents:
@@ -23,20 +24,14 @@ class ServiceComponents:
 
     def __init__(self, counters: ServiceCounters) -> None:
         self._service, self._label = counters.service, counters.part
-        self._probed = {_normalize_route(component) for component in counters.asked}
         self._known: set[str] = set()
         self.overflowed = 0
 
-    def table(self, labels: Mapping[str, str]) -> str | None:
-        """Return the ledger table name for requests with these labels, or None for a route that canaries probe."""
+    def table(self, labels: Mapping[str, str]) -> str:
+        """Return the ledger table name for requests with these labels."""
         if self._label is None:
             return f"{self._service}/{UNSPLIT}"
-        route = labels.get(self._label, "")
-        component = _normalize_route(route)
-        if component in self._probed:
-            return None
-        if route.startswith("/") and component not in self._known:
-            component = _normalize_route(_without_tokens(route))
+        component = part_name(labels.get(self._label, ""))
         return f"{self._service}/{self._admit(component)}"
 
     @property
@@ -61,10 +56,9 @@ class ServiceComponents:
 
 
 @lru_cache(maxsize=16_384)
-def _without_tokens(path: str) -> str:
-    return without_secrets(path, anywhere=True) if path_tokens(path) else path
-
-
-def _normalize_route(route: str) -> str:
-    """Strip a route's leading slash, unless the route is just ``/``."""
-    return route.removeprefix("/") or route
+def part_name(value: str) -> str:
+    """Return the name for a value of the ``part`` label. A path loses its tokens and, unless it is ``/``, its slash."""
+    if not value.startswith("/"):
+        return value
+    path = without_secrets(value, anywhere=True) if path_tokens(value) else value
+    return path.removeprefix("/") or path

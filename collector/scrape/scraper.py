@@ -128,7 +128,7 @@ class Scraper:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT:
             TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, server_component(target), result.detail)
-        elif not result.problem and target.role == "server":
+        elif not result.problem and target.role in ("server", "client"):
             TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, server_component(target))
         if result.warning and (target.name, result.warning) not in self._warnings:
             self._warnings.add((target.name, result.warning))
@@ -136,15 +136,15 @@ class Scraper:
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
-        if result.readings or changed:
-            submission = ScrapeSubmission(zone=target.zone, readings=result.readings, targets=changed)
-            try:
-                await self._writer.submit(submission)
-            except (StorageUnavailableError, BusyError):
-                if changed:
-                    self._states.pop(target.name)  # so that the next scrape reports the change again
-                return
-        result.commit()
+        try:
+            if result.readings:
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=result.readings))
+            result.commit()
+            if changed:  # in an entry of its own, because one with clients' counts has the customers' vantage
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, targets=changed))
+        except (StorageUnavailableError, BusyError):
+            if changed:
+                self._states.pop(target.name)  # so that the next scrape reports the change again
 
     async def _fetch_and_parse(
         self, server: ScrapedServer, session: aiohttp.ClientSession

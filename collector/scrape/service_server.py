@@ -26,6 +26,8 @@ from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from fivenines_core.wire.versions import VersionLimiter
 
+_VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
+
 
 class ServiceServer:
     """A scrape target of a user's service, which turns its counters into ledger readings."""
@@ -181,9 +183,8 @@ class ServiceServer:
         by_series: dict[Series, dict[Outcome, int]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
-            table = None if "le" in labels else self._components.table(labels)
-            if table is not None:
-                counts = by_series.setdefault(self._series(table, version), {})
+            if "le" not in labels:
+                counts = by_series.setdefault(self._series(self._components.table(labels), version), {})
                 outcome = self._outcome(labels)
                 counts[outcome] = min(counts.get(outcome, 0) + increase, COUNT_MAX)
         return by_series
@@ -193,11 +194,8 @@ class ServiceServer:
         histograms: dict[tuple[str, str], Counter[float]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
-            if (
-                "le" in labels
-                and self._outcome(labels) is Outcome.SUCCESS
-                and (table := self._components.table(labels))
-            ):
+            if "le" in labels and self._outcome(labels) is Outcome.SUCCESS:
+                table = self._components.table(labels)
                 histograms.setdefault((table, without_bound(sample)), Counter())[bound_of(sample)] += increase
         by_table: dict[str, list[tuple[int, ...]]] = {}
         for (table, _), by_bound in histograms.items():
@@ -215,7 +213,7 @@ class ServiceServer:
 
     def _series(self, table: str, version: str | None) -> Series:
         return Series(
-            vantage=Vantage.SERVER,
+            vantage=_VANTAGES[self._config.counted_by],
             host=self.target.name,
             zone=self.target.zone,
             operation=OperationClass.CHECK,

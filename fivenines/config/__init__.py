@@ -29,7 +29,7 @@ from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
-from fivenines.config.inventory import alert_problems, build_inventory
+from fivenines.config.inventory import alert_problems, build_inventory, uptime_problems
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.misfits import misfit_settings, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
@@ -305,7 +305,9 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems of the alert settings in the form of pydantic's errors, located where the user wrote them."""
     has_store = any(not endpoint.service for endpoint in config.canary.endpoints)
-    for service, key, message in alert_problems(config.cfa.alerts, config.cfa.inventory.services, has_store=has_store):
+    inventory = config.cfa.inventory
+    problems = alert_problems(config.cfa.alerts, inventory.services, has_store=has_store)
+    for service, key, message in (*problems, *uptime_problems(inventory)):
         is_shorthand = getattr(config.services.get(service), key, None)
         location = ("services", service) if is_shorthand else ("cfa", "alerts", "services", service)
         yield _error((*location, key), message)

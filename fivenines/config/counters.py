@@ -1,19 +1,22 @@
-"""Parse a service's ``counters`` setting and expand it into the collector's configuration (pure).
+"""Parse a service's ``counters`` and ``clients``, and expand them into the collector's configuration (pure).
 
-``counters`` names the Prometheus metrics in which the service's own servers count requests and failures.
+``counters`` names the Prometheus metrics in which the service's own servers count requests and failures. ``clients``
+names those of its callers, or of a load balancer in front of it.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Annotated, Any, Self
 from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.names import host_and_port
-from collector.config.scrape import CountedRequests
+from collector.config.customers import CalledHost
+from collector.config.scrape import CountedRequests, Matching, Selector
 from collector.config.scrape_access import ScrapeAccess
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines_core.model.masking import path_fingerprint, without_secrets
+from fivenines_core.wire.traffic import TrafficSource
 
 
 def _server_url(value: Any) -> str:
@@ -50,46 +53,83 @@ class Counters(ScrapeAccess, CountedRequests):
         BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
     ] = Field(
         {},
-        description="The metrics URL of each of the service's servers, or a mapping from each zone to its "
+        description="The metrics URL of each server that counts the requests, or a mapping from each zone to its "
         "servers' URLs.",
     )
     prometheus: Annotated[str, BeforeValidator(_server_url, json_schema_input_type=str)] | None = Field(
-        None, description="A Prometheus server to read the counters from, instead of scraping the service's servers."
+        None, description="A Prometheus server to read the counters from, instead of scraping each server."
     )
 
     @model_validator(mode="before")
     @classmethod
-    def _require_total_and_bad(cls, value: Any) -> Any:
-        if not isinstance(value, dict) or not value.get("total") or not isinstance(value.get("bad"), str):
-            raise ValueError(
-                "name the counter of all requests, and the labels of the failed ones: "
-                "{scrape: http://10.0.1.5:9090/metrics, total: shop_requests_total, bad: 'code=~\"5..\"'}"
-            )
+    def _require_a_counter(cls, value: Any) -> Any:
+        _require_total_and_bad(value)
         return value
 
     @model_validator(mode="after")
     def _require_one_source(self) -> Self:
-        if bool(self.scrape) == bool(self.prometheus):
+        if sum(map(bool, self._sources())) != 1:
             raise ValueError(
                 "name one source of the counters: {scrape: http://10.0.1.5:9090/metrics, …} or {prometheus: http://prometheus:9090, …}"
             )
         return self
 
+    def _sources(self) -> tuple[object, ...]:
+        return self.scrape, self.prometheus
+
+
+class Clients(Counters):
+    """The request counters of a service's callers or its load balancer, or the hosts in their OpenTelemetry metrics."""
+
+    total: Selector | None = Field(  # type: ignore[assignment]  # not needed with hosts
+        None, description="The counter of all requests to the service, such as gateway_requests_total."
+    )
+    bad: Matching | None = Field(  # type: ignore[assignment]
+        None, description='The labels of the requests that failed, such as outcome!="ok".'
+    )
+    hosts: (
+        Annotated[tuple[CalledHost, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])]
+        | None
+    ) = Field(
+        None,
+        description="The hosts at which clients call the service, each with or without a port. The OpenTelemetry HTTP "
+        "client metrics with such a server.address are counted. It takes the place of all other settings.",
+    )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _require_a_counter(cls, value: Any) -> Any:
+        if not isinstance(value, dict) or value.get("hosts") is None:
+            _require_total_and_bad(value, alternative="; for OpenTelemetry, write {hosts: search.example}")
+        elif others := [key for key in value if key != "hosts" and value[key]]:
+            raise ValueError(f"{others[0]} does not apply to OpenTelemetry's metrics; remove it, or remove hosts")
+        return value
+
+    def _sources(self) -> tuple[object, ...]:
+        return self.scrape, self.prometheus, self.hosts
+
+
+def _require_total_and_bad(value: Any, alternative: str = "") -> None:
+    if not isinstance(value, dict) or not value.get("total") or not isinstance(value.get("bad"), str):
+        raise ValueError(
+            "name the counter of all requests, and the labels of the failed ones: "
+            "{scrape: http://10.0.1.5:9090/metrics, total: shop_requests_total, bad: 'code=~\"5..\"'}" + alternative
+        )
+
 
 def counter_settings(
-    service: str, counters: Counters, zone_of: Mapping[str, str], probed_paths: Iterable[str]
+    service: str, counted_by: TrafficSource, counters: Counters, zone_of: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Build an entry of ``collector.service_counters``.
-
-    ``zone_of`` maps addresses to zones. ``probed_paths`` are the URL paths that the service's checks request.
-    """
+    """Build an entry of ``collector.service_counters``. ``zone_of`` maps addresses to zones."""
     urls_by_zone = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
     access = counters.model_dump(include=set(ScrapeAccess.model_fields), exclude_defaults=True)
+    # One Prometheus server may have the counts of both sources, and each target needs a name of its own.
+    prefix, role = (service, "server") if counted_by == "servers" else (f"{service}/clients", "client")
     targets = [
         {
-            "name": _target_name(service, url),
+            "name": _target_name(prefix, url),
             "zone": zone or _zone_of_server(url, zone_of),
-            "role": "server",
+            "role": role,
             "url": url,
             "access": access or None,
         }
@@ -98,13 +138,7 @@ def counter_settings(
     ]
     source = "prometheus" if counters.prometheus else "page"
     counter_fields = counters.model_dump(include=set(CountedRequests.model_fields))
-    return {
-        "service": service,
-        "source": source,
-        "targets": targets,
-        "asked": sorted(set(probed_paths)),
-        **counter_fields,
-    }
+    return {"service": service, "counted_by": counted_by, "source": source, "targets": targets, **counter_fields}
 
 
 def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:
@@ -114,10 +148,10 @@ def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:
     return zone_of.get(parts.netloc) or next(zones, "")
 
 
-def _target_name(service: str, url: str) -> str:
+def _target_name(prefix: str, url: str) -> str:
     """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
     path = "" if parts.path == "/metrics" else parts.path.rstrip("/")
     if digest := path_fingerprint(path):
         path = f"{without_secrets(path, anywhere=True)}/{digest}"
-    return f"{service}/{parts.netloc}{path}"
+    return f"{prefix}/{parts.netloc}{path}"

@@ -11,16 +11,20 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
+from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
+from canary.kinds.http import HttpCheck
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
+from collector.scrape.parts import part_name
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import STORE
+from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
 
 class AlertProblem(NamedTuple):
@@ -34,12 +38,10 @@ class AlertProblem(NamedTuple):
 def build_inventory(
     canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig, joined: tuple[str, ...] = ()
 ) -> Inventory:
-    """Return the inventory without digests. Services with only a DynamoDB endpoint, counters or a job have no checks."""
-    measured = [
-        *(name for name in cfa.services if name not in cfa.jobs),
-        *(endpoint.service for endpoint in canary.endpoints if endpoint.service),
-        *(counters.service for counters in collector.service_counters),
-    ]
+    """Return the inventory without digests. Services with only a DynamoDB endpoint, traffic or a job have no checks."""
+    part_labels = _part_labels(collector)
+    with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
+    measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
     checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in (*cfa.listed_services, *measured)}
     for check in canary.checks:
         checks.setdefault(check.service or check.name, {})[check.name] = MonitoredCheck(
@@ -54,10 +56,22 @@ def build_inventory(
         )
     joined = tuple(name for name in joined if name not in canary.zones)
     hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
-    services = {name: _service(name, by_id, _probe_rate(by_id.values(), hosts), cfa) for name, by_id in checks.items()}
+    probed_parts = _probed_parts(canary, part_labels)
+    services = {}
+    for name, by_id in checks.items():
+        service = MonitoredService(
+            name=name,
+            objective=cfa.objectives.default,
+            checks=by_id,
+            probes_per_second=_probe_rate(by_id.values(), hosts),
+            has_tables=name in with_tables,
+            part_labels=part_labels.get(name, {}),
+            probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
+        )
+        services[name] = _with_settings(service, cfa)
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
-    expects_results = bool(canary.checks or canary.endpoints or collector.service_counters or not cfa.jobs)
+    expects_results = bool(canary.checks or canary.endpoints or part_labels or not cfa.jobs)
     locations = tuple(hosts) if services or joined else ()
     inventory = Inventory(
         _with_recipients(services, cfa),
@@ -71,6 +85,25 @@ def build_inventory(
         teams=cfa.alerts.teams,
     )
     return replace(inventory, destinations=dict(_destination_titles(cfa, inventory)))
+
+
+def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, str]]:
+    """Return each service's sources of traffic, with the label that divides each into parts."""
+    labels: dict[str, dict[TrafficSource, str]] = {}
+    for counters in collector.service_counters:
+        labels.setdefault(counters.service, {})[counters.counted_by] = counters.part or ""
+    for service in collector.customers.service_hosts:
+        labels.setdefault(service, {}).setdefault("clients", "")
+    return labels
+
+
+def _probed_parts(canary: CanaryConfig, services: Collection[str]) -> dict[str, str]:
+    """Return, for each HTTP check of these services, the name that its path has as a part."""
+    return {
+        check.name: part_name(urlsplit(check.url).path or "/")
+        for check in canary.checks
+        if isinstance(check, HttpCheck) and (check.service or check.name) in services
+    }
 
 
 def _with_recipients(services: Mapping[str, MonitoredService], cfa: CfaConfig) -> dict[str, MonitoredService]:
@@ -99,10 +132,7 @@ def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[
 
 def with_alert_settings(inventory: Inventory, cfa: CfaConfig) -> Inventory:
     """Return the same services and checks, with the objectives and alert settings of ``cfa``."""
-    services = {
-        name: replace(_service(name, old.checks, old.probes_per_second, cfa), is_measured=old.is_measured)
-        for name, old in inventory.services.items()
-    }
+    services = {name: _with_settings(service, cfa) for name, service in inventory.services.items()}
     services = _with_recipients(services, cfa)
     return replace(inventory, services=services, remind_seconds=_default_remind_seconds(cfa), time_zone=cfa.time_zone)
 
@@ -123,17 +153,17 @@ def _probe_rate(checks: Iterable[MonitoredCheck], hosts: Mapping[str, int]) -> f
     )
 
 
-def _service(name: str, checks: Mapping[str, MonitoredCheck], rate: float, cfa: CfaConfig) -> MonitoredService:
+def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredService:
+    name = service.name
     own = cfa.alerts.of(name)
-    return MonitoredService(
-        name=name,
+    return replace(
+        service,
         objective=cfa.objectives.tables.get(name, cfa.objectives.default),
-        checks=checks,
         page_after_seconds=own.page_after_seconds,
         quorum=own.quorum,
         remind_seconds=DEFAULT_REMIND_SECONDS if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
-        probes_per_second=rate,
+        uptime_from=own.uptime_from,
         slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
         title=own.title or "",
         runbook=own.runbook or "",
@@ -157,6 +187,17 @@ def alert_problems(alerts: Alerts, names: Collection[str], *, has_store: bool = 
         cycle = error.args[1][::-1]  # the sorter lists each service before the one that needs it
         message = f"{' needs '.join(cycle)}, which is a cycle; remove one of these dependencies"
         yield AlertProblem(cycle[0], "needs", message)
+
+
+def uptime_problems(inventory: Inventory) -> Iterator[AlertProblem]:
+    """Yield each ``uptime_from`` that names no source of its service, whose uptime would then never be known."""
+    for name, service in inventory.services.items():
+        probes = ["checks"] if service.checks or service.has_tables else []
+        sources = [*probes, *service.part_labels]
+        if service.uptime_from != ALL_SOURCES and set(sources).isdisjoint(service.uptime_from):
+            remedy = f"name {' or '.join(sources)}, or remove uptime_from" if sources else "remove uptime_from"
+            message = f"this service has no results from {' or '.join(service.uptime_from)}; {remedy}"
+            yield AlertProblem(name, "uptime_from", message)
 
 
 def _unknown_service(name: str, names: Collection[str]) -> str:

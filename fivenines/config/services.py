@@ -10,7 +10,6 @@ therefore stored as the objective of a table that has the service's name.
 import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import Annotated, Any, Self
-from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
@@ -18,7 +17,6 @@ from canary.config import RegionName
 from canary.config.checks import Address, HeaderName
 from canary.config.locations import LocationChoice
 from canary.config.names import endpoint_address
-from canary.kinds.http import HttpCheck
 from canary.kinds.registry import AnyCheck
 from canary.kinds.short_checks import (
     CHECK_KEYS,
@@ -27,9 +25,9 @@ from canary.kinds.short_checks import (
     expand_check,
     inheritable_settings,
 )
-from cfa.config.alerts import Line
+from cfa.config.alerts import Line, UptimeSources
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
-from fivenines.config.counters import Counters, counter_settings
+from fivenines.config.counters import Clients, Counters, counter_settings
 from fivenines.config.defaults import SHARED_OPTIONS, Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
@@ -37,7 +35,7 @@ from fivenines.config.slow import Slow
 from fivenines_core.model.settings import Holds, NeededBy, Public, TokenFile
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "page_after", "quorum")
+_CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "quorum")
 OWN_LOCATION = "local"
 """The location of the canary that ``fivenines up`` runs for ``services``."""
 ENDPOINT_KEYS = ("table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file")
@@ -148,6 +146,12 @@ class Service(Defaults):
     counters: Annotated[Counters | None, NeededBy.SCRAPES] = Field(
         None, description="The request counters that the service's own servers expose. See docs/reference/servers.md."
     )
+    clients: Annotated[Clients | None, NeededBy.SCRAPES] = Field(
+        None, description="The request counts of the service's callers or load balancer. See docs/guide/traffic.md."
+    )
+    uptime_from: UptimeSources | None = Field(
+        None, description="The sources whose failures count as downtime: checks, servers or clients. Defaults to all."
+    )
     heartbeat: JobHeartbeat | None = Field(
         None, description="The schedule of a job that reports each run. See docs/guide/heartbeats.md."
     )
@@ -193,7 +197,8 @@ class Service(Defaults):
 
     @model_validator(mode="after")
     def _require_something_to_monitor(self) -> Self:
-        if not self.all_checks and not self.dynamodb and not self.counters and not self.heartbeat:
+        has_traffic = self.counters or self.clients
+        if not self.all_checks and not self.dynamodb and not has_traffic and not self.heartbeat:
             raise ValueError(
                 "there is nothing to monitor; add {checks: [URL, …]}, {heartbeat: {every: 24h, …}}, {dynamodb: URL} "
                 "or {counters: {scrape: URL, …}}"
@@ -203,6 +208,8 @@ class Service(Defaults):
         unused = [key for key in _CHECK_SETTINGS if getattr(self, key) != Defaults.model_fields[key].default]
         if unused and not self.all_checks:
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
+        if self.page_after is not None and not self.all_checks and not has_traffic:
+            raise ValueError("page_after applies to checks and traffic, and this service has neither; remove it")
         if self.locations and not self.all_checks and not self.dynamodb:
             raise ValueError("from applies to checks and dynamodb, and this service has neither; remove it")
         return self
@@ -210,7 +217,7 @@ class Service(Defaults):
     @property
     def alert_settings(self) -> dict[str, Any]:
         """The alert settings that are set, including those that ``defaults`` cannot have."""
-        own = {"title": self.title, "needs": self.needs}
+        own = {"title": self.title, "needs": self.needs, "uptime_from": self.uptime_from}
         return super().alert_settings | {key: value for key, value in own.items() if value}
 
     @property
@@ -275,7 +282,7 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
         "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1, **probe_settings},
-        "collector": {"history": {"enabled": False}, "service_counters": _service_counters(services)},
+        "collector": {"history": {"enabled": False}, **_traffic_settings(services)},
         "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
 
@@ -320,22 +327,17 @@ def _path_hops(services: Iterable[Service]) -> list[dict[str, str]]:
     return [{"address": address, "router": address, "zone": zone} for address, zone in zone_of.items()]
 
 
-def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
-    """Return ``collector.service_counters``: one entry for each service whose servers expose request counters.
-
-    Each entry lists the URL paths that the service's checks probe. The servers' counts for those paths include the
-    canaries' own requests, so the paths are measured by the canaries only.
-    """
-    return [
-        counter_settings(
-            service,
-            definition.counters,
-            definition.zone_of,
-            (urlsplit(check.url).path or "/" for check in definition.all_checks if isinstance(check, HttpCheck)),
-        )
-        for service, definition in services.items()
-        if definition.counters
-    ]
+def _traffic_settings(services: Mapping[str, Service]) -> dict[str, Any]:
+    """Return the collector's settings for the requests that the services' servers and clients count."""
+    counters, hosts = [], {}
+    for name, service in services.items():
+        if service.counters:
+            counters.append(counter_settings(name, "servers", service.counters, service.zone_of))
+        if service.clients and service.clients.hosts:
+            hosts[name] = service.clients.hosts
+        elif service.clients:
+            counters.append(counter_settings(name, "clients", service.clients, zone_of={}))
+    return {"service_counters": counters, "customers": {"service_hosts": hosts}}
 
 
 def check_name(service: str, check: AnyCheck) -> str:

@@ -129,9 +129,14 @@ def encode(value: object) -> bytes:
 
 
 def encode_batch(batch: Batch) -> bytes:
-    """Encode a batch without null ``attributes`` and ``report``, which an older collector refuses even if null."""
+    """Encode a batch without the defaults of newer fields, which an older collector refuses whatever their value."""
     # Within a JSON string, the quotes would be escaped.
-    return encode(batch).replace(b',"attributes":null', b"").replace(b',"report":null', b"")
+    return encode_readings(batch).replace(b',"attributes":null', b"").replace(b',"report":null', b"")
+
+
+def encode_readings(message: Batch | FeedEntry) -> bytes:
+    """Encode a message without ``covered_seconds`` where it is 1, as in every reading of a canary."""
+    return encode(message).replace(b',"covered_seconds":1}', b"}")
 
 
 def _decode(data: bytes, kind: type[T]) -> T:
