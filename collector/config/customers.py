@@ -1,6 +1,7 @@
 """Settings for metrics that customers' applications report: ``collector.customers`` in ``fivenines.yaml``."""
 
 import re
+from functools import cached_property
 from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
@@ -138,3 +139,8 @@ class CustomersConfig(BaseModel):
         ge=1,
         description="The maximum number of metric streams (time series) that are tracked for OTLP and remote write.",
     )
+
+    @cached_property
+    def services_by_host(self) -> dict[str, str]:
+        """The service at each host in ``service_hosts``."""
+        return {host: service for service, hosts in self.service_hosts.items() for host in hosts}

@@ -33,6 +33,8 @@ class PointDimensions:
     level: Level
     outcome: Outcome | None
     endpoint: str | None = None
+    is_of_service: bool = False
+    """True if ``table`` is that of a configured service, and not a name that the program reported."""
 
 
 @dataclass(slots=True)
@@ -41,6 +43,7 @@ class _SecondCounts:
 
     counts: dict[Outcome, int] = field(default_factory=dict)
     unknown_outcomes: int = 0
+    covered_seconds: int = 1
     latency: list[int] | None = None
     failures: list[Observation] = field(default_factory=list)
     points: list[LastPoint] = field(default_factory=list)
@@ -114,6 +117,11 @@ class CountBuffer:
         """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
         self._counts_by_second.setdefault((series, at), _SecondCounts()).unknown_outcomes += count
 
+    def cover(self, series: Series, at: int, seconds: int) -> None:
+        """Record that the counts which were added for the second ``at`` stand for at least this many seconds."""
+        entry = self._counts_by_second[series, at]
+        entry.covered_seconds = max(entry.covered_seconds, seconds)
+
     def attach_point(self, series: Series, at: int, point: LastPoint) -> None:
         """Attach a metric point to the counts that it produced, so that they are stored together, if there are any."""
         entry = self._counts_by_second.get((series, at))
@@ -152,6 +160,7 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
             counts=entry.counts,
             latency=tuple(entry.latency or ()),
             failures=tuple(entry.failures),
+            covered_seconds=entry.covered_seconds,
         )
         for series, at, entry in counted
     )

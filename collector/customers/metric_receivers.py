@@ -12,6 +12,7 @@ import asyncio
 import contextlib
 import json
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 
 from aiohttp import web
 
@@ -19,7 +20,7 @@ from collector.customers import otlp, otlp_protobuf, payloads, remote_write
 from collector.customers.batch_submitter import BatchSubmitter
 from collector.customers.context import ReceiverContext
 from collector.customers.counting import CountBuffer, CustomerBatch, PointDimensions, customer_series
-from collector.customers.directory import UnknownCustomerError
+from collector.customers.directory import CustomerIdentity, UnknownCustomerError
 from collector.customers.payloads import JSON, PROTOBUF, RequestRejectedError, Series
 from collector.customers.streams import StreamPoint, StreamTracker, Values
 from collector.ingest.batch import FUTURE_SECONDS, STATUS, RejectedError, RejectionReason
@@ -157,13 +158,14 @@ class MetricReceivers:
         """Count the point's increase, and return a result code such as ``counted`` or ``repeated``."""
         if (problem := self._check_timestamp(point.at_ns)) is not None:
             return problem
+        covered_seconds = self._streams.covered_seconds(point)
         increase = self._streams.apply(point)
         if isinstance(increase, str):
             return increase if dimensions.outcome is not None else "bad_outcome"
         if max(increase) > COUNT_MAX:
             return "count_too_large"
         try:
-            customer = self._context.directory.resolve(dimensions.customer, dimensions.table, dimensions.zone)
+            customer = self._customer(dimensions)
         except UnknownCustomerError as unknown:
             return str(unknown)
         series, at = (
@@ -174,11 +176,18 @@ class MetricReceivers:
             self._buffer.add_unobserved(series, at, increase[0])
         elif increase[0] and dimensions.outcome is not None:
             self._buffer.add(series, at, dimensions.outcome, increase[0])
+        if increase[0]:
+            self._buffer.cover(series, at, covered_seconds)
         if dimensions.outcome is Outcome.SUCCESS:
             for bucket, count in latencies(increase).items():
                 self._buffer.add_latency(series, at, bucket, count)
         self._buffer.attach_point(series, at, self._streams.newest())
         return "bad_outcome" if dimensions.outcome is None else "counted"
+
+    def _customer(self, dimensions: PointDimensions) -> CustomerIdentity:
+        """Return who counted a point. Beyond the limits on names, a service's requests still count for the service."""
+        customer = self._context.directory.resolve(dimensions.customer, dimensions.table, dimensions.zone)
+        return replace(customer, table=dimensions.table) if dimensions.is_of_service else customer
 
     def _check_timestamp(self, at_ns: int) -> str | None:
         now = self._context.clock()

@@ -8,8 +8,10 @@ The accepted metrics are the client durations of OpenTelemetry's semantic conven
 from bisect import bisect_right
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 
 from collector.config.customers import CustomersConfig
+from collector.customers import http_clients
 from collector.customers.counting import PointDimensions
 from collector.customers.streams import StreamPoint, Values
 from collector.customers.vocabulary import (
@@ -22,6 +24,7 @@ from collector.customers.vocabulary import (
 )
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.traffic import UNSPLIT
 
 Value = str | int | float | bool | tuple["Value", ...]
 Attributes = Mapping[str, Value]
@@ -35,8 +38,8 @@ EXPORT_NS = 10**9
 
 DURATIONS: dict[str, tuple[Level, float]] = {
     "db.client.operation.duration": (Level.CALL, 1000.0),
-    "http.client.request.duration": (Level.ATTEMPT, 1000.0),
-    "http.client.duration": (Level.ATTEMPT, 1.0),
+    http_clients.STABLE_METRIC: (Level.ATTEMPT, 1000.0),
+    http_clients.OLDER_METRIC: (Level.ATTEMPT, 1.0),
     "rpc.client.call.duration": (Level.CALL, 1000.0),
     "rpc.client.duration": (Level.CALL, 1.0),
 }
@@ -88,7 +91,7 @@ class DataPoint:
     bounds: tuple[float, ...] = ()
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class OtlpMetric:
     """One metric of one resource. ``scope`` names the instrumentation; ``temporality`` is DELTA or CUMULATIVE."""
 
@@ -97,6 +100,11 @@ class OtlpMetric:
     name: str
     temporality: int
     points: tuple[DataPoint, ...]
+
+    @cached_property
+    def start_ns(self) -> int:
+        """The earliest start time of its points. Some SDKs start each stream at its first request."""
+        return min((point.start_ns for point in self.points), default=0)
 
 
 def to_counts(*values: float | None) -> tuple[int, ...]:
@@ -114,7 +122,7 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
     attributes = point.attributes
     endpoint = _endpoint(attributes, config)
     if unit_ms and not _is_store_request(attributes, endpoint, config):
-        return "other_service"
+        return _service_dimensions(metric, point, config) or "other_service"
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
         zone=_first_text(metric.resource, "cloud.availability_zone"),
@@ -123,6 +131,22 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
         level=level,
         endpoint=endpoint,
         outcome=_infer_outcome(attributes) if unit_ms else _reported_outcome(attributes),
+    )
+
+
+def _service_dimensions(metric: OtlpMetric, point: DataPoint, config: CustomersConfig) -> PointDimensions | None:
+    """Return the dimensions of HTTP requests to a service with ``clients.hosts``, or None for any other point."""
+    service = http_clients.called_service(point.attributes, config.services_by_host)
+    if service is None or metric.name not in http_clients.METRICS:
+        return None
+    return PointDimensions(
+        customer=_first_text(metric.resource, "service.name"),
+        zone=_first_text(metric.resource, "cloud.availability_zone"),
+        table=f"{service}/{UNSPLIT}",
+        operation=OperationClass.CHECK,
+        level=Level.ATTEMPT,
+        outcome=http_clients.request_outcome(metric.name, point.attributes),
+        is_of_service=True,
     )
 
 
@@ -159,6 +183,8 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
         is_unbroken=metric.temporality != DELTA and point.start_ns > 0,
         delta=metric.temporality == DELTA,
         settles_ns=EXPORT_NS,
+        program=(resource, metric.scope, metric.name),
+        program_start_ns=metric.start_ns,
         legacy_stream=(resource, metric.name, attributes),
     )
 

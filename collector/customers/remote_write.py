@@ -153,10 +153,14 @@ class CounterMapper:
         name = labels["__name__"]
         starts = self._start_times.get(_instance_of(labels), {})
         targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
+        source = _sorted_pairs(labels, self._varying_labels[name])
+        start_ns = starts.get(max(targets, key=len, default=()), 0)
         return StreamPoint(
             stream=_sorted_pairs(labels, self._replica_labels),
-            source=_sorted_pairs(labels, self._varying_labels[name]),
-            start_ns=starts.get(max(targets, key=len, default=()), 0),
+            source=source,
+            start_ns=start_ns,
+            program=source,
+            program_start_ns=start_ns,
             at_ns=sample.at_ms * 1_000_000,
             values=(round(sample.value),),
             settles_ns=SETTLES_NS,

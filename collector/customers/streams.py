@@ -21,7 +21,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import blake2b
 
+from collector.customers.report_times import ReportTimes
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.series import seconds_covered
 
 Values = tuple[int, ...]
 
@@ -32,6 +34,8 @@ RESUME_MAX_AGE_NS = 86_400 * SECOND_NS
 """Streams silent for longer are not resumed after a restart, since their increase cannot be assigned to a time."""
 FIRST_REPORT_NS = 600 * SECOND_NS
 """The longest expected time from a program's start to its first report. Programs report every few minutes."""
+USUAL_REPORT_NS = 60 * SECOND_NS
+"""The default time between two reports, in OpenTelemetry as in Prometheus."""
 REPLICA_SILENT_NS = 60 * SECOND_NS
 """Of several redundant Prometheus servers only one is followed. If it is silent this long, another takes over."""
 DIP_GRACE_NS = 60 * SECOND_NS
@@ -55,6 +59,8 @@ class StreamPoint:
     * ``settles_ns``: the time that a source needs to report all its existing streams. A stream that appears later than
       this after the source's first one is known to have begun at zero.
     * ``replica``: the Prometheus server that sent the point, if several report on one program.
+    * ``program``: the identity shared by all streams that are reported together, whatever their start times.
+    * ``program_start_ns``: the earliest ``start_ns`` of those streams.
     * ``legacy_stream``: the identity under which earlier releases stored the stream.
     """
 
@@ -67,6 +73,8 @@ class StreamPoint:
     delta: bool = False
     settles_ns: int = 0
     replica: str = ""
+    program: Hashable = None
+    program_start_ns: int = 0
     legacy_stream: Hashable = None
 
 
@@ -99,6 +107,7 @@ class StreamTracker:
         """No collector was listening between this time and the start of this process."""
         self._watching_since_ns = known[0].at_ns if known else born_ns
         self._followed_replicas: dict[bytes, str] = {}
+        self._report_times = ReportTimes(max_streams)
         self.unwritten: list[LastPoint] = []
 
     def __len__(self) -> int:
@@ -123,6 +132,7 @@ class StreamTracker:
             self._last_points[stream] = last
             return "repeated"
         accepted = self._last_points[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
+        self._report_times.record(_digest_of_source(point.program), point.at_ns)
         if point.replica:
             self._followed_replicas[stream] = point.replica
         if increase is None or (
@@ -130,6 +140,16 @@ class StreamTracker:
         ):
             self.unwritten.append(accepted)
         return "baseline" if increase is None else increase
+
+    def covered_seconds(self, point: StreamPoint) -> int:
+        """Return the time for which a point's increase stands. Call this before :meth:`apply`."""
+        last = None if point.delta else self._last_points.get(digest_of(point.stream))
+        previous_ns = last.at_ns if last else self._report_times.before(_digest_of_source(point.program), point.at_ns)
+        since_ns = max(previous_ns, point.program_start_ns)
+        if not point.delta and previous_ns <= self._offline_since_ns < point.at_ns:
+            # Points without an increase are seldom stored, so the last one before a restart is not known.
+            since_ns = max(since_ns, self._offline_since_ns - USUAL_REPORT_NS)
+        return seconds_covered(since_ns // SECOND_NS, point.at_ns // SECOND_NS) if since_ns else 1
 
     def newest(self) -> LastPoint:
         """Return the most recently accepted point, which is to be stored with its increase."""

@@ -97,6 +97,8 @@ def _classify_decode_error(message: str) -> RejectionReason:
         return RejectionReason.TEXT_LENGTH
     if "`$.sequence`" in message and "`int` >=" in message:
         return RejectionReason.SEQUENCE_NOT_POSITIVE
+    if ".covered_seconds`" in message:
+        return RejectionReason.MALFORMED
     if "`int` >=" in message:
         return RejectionReason.NEGATIVE_COUNT
     if "`int` <=" in message:

@@ -16,7 +16,7 @@ def clear_removed_targets(config: CollectorConfig) -> None:
     scraped: set[str] = set()
     for counters in config.service_counters:
         for target in filter(config.should_scrape, counters.targets):
-            scraped |= {server_component(target), service_component(counters.service)}
+            scraped |= {server_component(target), service_component(counters.service, counters.counted_by)}
     kinds = (TroubleKind.REPLICAS_INDISTINCT, TroubleKind.COUNTERS_UNREADABLE)
     for trouble in TROUBLES.reports():
         if trouble.kind in kinds and trouble.component not in scraped:

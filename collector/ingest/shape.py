@@ -12,6 +12,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 import msgspec
 
 from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.series import COVERED_SECONDS_MAX
 
 TEXT_LENGTH_MAX = 256
 LONG_TEXT_LENGTH_MAX = 2048
@@ -30,6 +31,7 @@ _BY_FIELD: dict[str, Any] = {
     "count": _COUNT,
     "counts": _COUNT,
     "latency": _COUNT,
+    "covered_seconds": Annotated[int, msgspec.Meta(ge=1, le=COVERED_SECONDS_MAX)],
     "sequence": Annotated[int, msgspec.Meta(ge=1, le=2**53)],
 }
 

@@ -94,17 +94,9 @@ def series_of(sample: str, target: ScrapeTarget, software_version: str | None = 
     return series, Outcome(outcome)
 
 
-def to_readings(
-    increases_by_series: Mapping[Series, dict[Outcome, int]],
-    at: float,
-    latency: Mapping[Series, tuple[int, ...]] | None = None,
-) -> tuple[Reading, ...]:
+def to_readings(increases_by_series: Mapping[Series, dict[Outcome, int]], at: float) -> tuple[Reading, ...]:
     """Convert increases to ledger readings for the second ``at``. Series without an increase get no reading."""
-    histograms = latency or {}
-    return tuple(
-        Reading(series=series, at=int(at), counts=counts, latency=histograms.get(series, ()))
-        for series, counts in increases_by_series.items()
-    )
+    return tuple(Reading(series=series, at=int(at), counts=counts) for series, counts in increases_by_series.items())
 
 
 class ScrapeGaps:

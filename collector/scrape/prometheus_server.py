@@ -15,6 +15,7 @@ from collector.scrape import prometheus_query
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.latency import NATIVE_HINT, histogram_problem
 from collector.scrape.metrics_page import bucket_sample_name, counter_names, parse_number
+from collector.scrape.observers import Observers
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries, parse_response
@@ -28,8 +29,8 @@ from collector.scrape.series_tracker import (
     process_of,
 )
 from collector.scrape.server import FetchLimits, ScrapeResult
-from collector.scrape.service_server import ServiceServer
-from fivenines_core.wire.series import Reading
+from collector.scrape.service_server import Sampling, ServiceServer
+from fivenines_core.wire.series import Reading, seconds_covered
 
 RAW_DURATIONS_SERIES_MAX = 500
 """If the counter has more series than this, Prometheus sums the histogram."""
@@ -42,6 +43,8 @@ SETTLE_SECONDS = 20
 """A period is summed once the counter has samples this much later. By then the batches of remote write have arrived."""
 BACKLOG_MAX_SECONDS = 300
 """Durations that could not be read for this long are skipped, since they would be recorded as current."""
+LATE_SECONDS_MAX = 60
+"""Prometheus scrapes at least this often. If even its newest sample is older, its clock is taken to be behind."""
 
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
@@ -66,6 +69,7 @@ class PrometheusServer:
         self._config = counters
         self._service = ServiceServer(counters, target, components)
         self._tracker = SeriesTracker(replica_labels)
+        self._observers = Observers(counters.counted_by, target)
         self._labels = _meaningful_labels(counters)
         self._reads_buckets = False  # until the first response shows that the service is small
         self.durations = SummedDurations(counters, self._service, self._tracker, replica_labels)
@@ -98,7 +102,7 @@ class PrometheusServer:
         if missing := self._service.missing_labels([_format_labels(dict.fromkeys(names, ""))]):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         return ScrapeResult(
-            readings=self._readings(progress.increases, builds, at),
+            readings=self._readings(progress.increases, builds, _clock_correction(progress.newest, at)),
             problem="partial_response" if response.warning else "",
             detail=response.warning,
             warning=self._check_histogram(buckets) if self._reads_buckets else "",
@@ -108,10 +112,22 @@ class PrometheusServer:
     def _check_histogram(self, buckets: Iterable[QuerySeries]) -> str:
         return histogram_problem(self._config, {parse_number(series.metric.get("le", "inf")) for series in buckets})
 
-    def _readings(self, increases: Iterable[Increase], builds: _Builds, at: float) -> tuple[Reading, ...]:
-        """Sum the increases by the labels that matter, and convert the sums to readings."""
+    def _readings(self, increases: Iterable[Increase], builds: _Builds, correction: float) -> tuple[Reading, ...]:
+        """Convert the increases to readings, oldest first. Each has the time of its sample plus ``correction``."""
+        by_sampling: dict[Sampling, list[Increase]] = {}
+        for increase in increases:
+            observer = self._observers.of(increase.track.labels)
+            sampling = Sampling(observer, int(increase.at + correction), seconds_covered(increase.since, increase.at))
+            by_sampling.setdefault(sampling, []).append(increase)
+        readings: list[Reading] = []
+        for sampling in sorted(by_sampling, key=lambda each: each.at):
+            readings += self._service.readings(self._sums_by_version(by_sampling[sampling], builds), sampling)
+        return tuple(readings)
+
+    def _sums_by_version(self, increases: Iterable[Increase], builds: _Builds) -> dict[str, dict[str, int]]:
+        """Sum the increases by software version, and by the labels that matter."""
         sums: Counter[tuple[str, str | None, tuple[str, ...], tuple[str, ...]]] = Counter()
-        for track, sampled_at, counts in increases:
+        for track, _, sampled_at, counts in increases:
             values = tuple(track.labels.get(label, "") for label in self._labels)
             if self._config.build_info:
                 version = _version_at(builds.get(process_of(track.labels), []), sampled_at)
@@ -126,7 +142,7 @@ class PrometheusServer:
             if bound:  # histograms with different bounds cannot be added
                 labels |= {"le": bound, "__bounds__": " ".join(bounds)}
             by_version.setdefault(version, {})[_format_labels(labels)] = count
-        return self._service.readings(by_version, at)
+        return by_version
 
     def _adapt_to_size(self, counters: int, series: int) -> None:
         if self._config.duration and counters > RAW_DURATIONS_SERIES_MAX:
@@ -179,7 +195,8 @@ class SummedDurations:
                 counts = by_version.setdefault(series.metric.get(self._version_label, ""), {})
                 counts[_format_labels(series.metric)] = round(series.value[1])
         oldest_end = int(self._tracker.newest) - BACKLOG_MAX_SECONDS
-        readings = self._service.readings(by_version, at) if self._period_end >= oldest_end else ()
+        sampling = Sampling(self._service.observer, int(at), WINDOW_SECONDS)
+        readings = self._service.readings(by_version, sampling) if self._period_end >= oldest_end else ()
 
         def commit() -> None:
             self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS
@@ -205,6 +222,12 @@ class PrometheusSurvey(ServiceServer):
         if not counters or (self._config.duration and not buckets):
             _refuse_native_histograms(response)
         return [ProcessSnapshot("", _latest_values(counters), _latest_values(buckets))]
+
+
+def _clock_correction(newest_sample_at: float, now: float) -> float:
+    """Return the seconds to add to Prometheus' times, so that a wrong clock cannot make failures too old to page."""
+    age = now - newest_sample_at
+    return 0.0 if 0 <= age <= LATE_SECONDS_MAX else age
 
 
 def _refuse_native_histograms(response: QueryResponse) -> None:

@@ -91,6 +91,13 @@ class Replicas:
             return {}
         return deltas.increases(self._baseline_for(page), page.counts)
 
+    def counted_since(self, page: ProcessSnapshot, at: float) -> float:
+        """Return when the page's increases began: at its replica's last stored page, or at a new replica's start."""
+        replica = self._replica_of(page)
+        if replica is not None and replica.seen_at < at:
+            return replica.seen_at
+        return page.started_at or at
+
     def commit(self, page: ProcessSnapshot, at: float) -> None:
         """Make the page its replica's baseline, once its increases are stored."""
         replica, is_indistinct = self._replica_of(page), self.is_indistinct(page)

@@ -32,7 +32,7 @@ from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import TargetState
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.troubles import TroubleKind, service_component
 
 logger = logging.getLogger("collector")
 
@@ -71,16 +71,16 @@ class Scraper:
             lambda: sum(components.overflowed for components in components_per_service)
         )
         self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
-        services: dict[str, str] = {}
+        sources: dict[str, str] = {}
         for counters, components in zip(config.service_counters, components_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
-                services[target.name] = counters.service
+                sources[target.name] = service_component(counters.service, counters.counted_by)
                 if counters.source == "prometheus":
                     server = PrometheusServer(counters, target, components, config.customers.replica_labels)
                     self._servers += [server, server.durations]
                 else:
                     self._servers.append(ServiceServer(counters, target, components))
-        self._unreadable = UnreadableServices(services, TROUBLES)
+        self._unreadable = UnreadableServices(sources, TROUBLES)
 
     def states(self) -> list[TargetState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""

@@ -6,6 +6,7 @@ series do arrive in order. Each series therefore has its own baseline, and late 
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import pairwise
 from math import inf, isfinite
 from typing import NamedTuple
 
@@ -36,9 +37,10 @@ class Track(NamedTuple):
 
 
 class Increase(NamedTuple):
-    """The increase of a track's values up to its sample of time ``at``."""
+    """The increase of a track's values between the scrapes of the times ``since`` and ``at``."""
 
     track: Track
+    since: float
     at: float
     counts: Sequence[int]
 
@@ -57,8 +59,8 @@ class Progress:
 
     newest: float
     is_complete: bool
-    resumed: set[_Scrape]
-    """The scrapes of known processes whose previous scrape is too old to be in a response, as after an outage."""
+    resumed: dict[_Scrape, float]
+    """By scrape, the time of the previous one if that is too old to be in a response, as after an outage."""
     increases: list[Increase] = field(default_factory=list)
     baselines: dict[str, _Baseline] = field(default_factory=dict)
 
@@ -104,13 +106,13 @@ class SeriesTracker:
         self._began_at = inf
         """The newest sample of the first response. Requests up to then are history."""
         self._was_complete = False
-        self._resumed: set[_Scrape] = set()
+        self._resumed: dict[_Scrape, float] = {}
         self.newest = 0.0
 
     def advance(self, tracks: Sequence[Track], *, is_complete: bool = True) -> Progress:
         """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
         newest = max((track.samples[-1][0] for track in tracks), default=0.0)
-        progress = Progress(newest, is_complete, set(self._resumed))
+        progress = Progress(newest, is_complete, dict(self._resumed))
         began_at = newest if self._began_at == inf else self._began_at
         unproven: dict[str, Track] = {}
         for track in tracks:
@@ -121,7 +123,7 @@ class SeriesTracker:
             elif baseline.bounds != track.bounds:
                 baseline = _Baseline(track.samples[-1], track.bounds)
             elif self._was_complete and _resumes(track, baseline):
-                progress.resumed.add((process_of(track.labels), track.samples[0][0]))
+                progress.resumed[process_of(track.labels), track.samples[0][0]] = baseline.last[0]
             progress.baselines[key] = _follow(track, baseline, began_at, progress.increases)
             if baseline.first_at == track.samples[0][0]:
                 unproven[key] = track
@@ -137,7 +139,7 @@ class SeriesTracker:
             self._began_at = progress.newest
         self.newest, self._was_complete = progress.newest, progress.is_complete
         cutoff = progress.newest - FORGET_AFTER_SECONDS
-        self._resumed = {scrape for scrape in progress.resumed if scrape[1] > cutoff}
+        self._resumed = {scrape: since for scrape, since in progress.resumed.items() if scrape[1] > cutoff}
         self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.last[0] > cutoff}
         self._baselines.update(progress.baselines)
 
@@ -176,7 +178,7 @@ def _follow(track: Track, baseline: _Baseline, began_at: float, increases: list[
             counted = (0.0,) * len(values)
         if values != counted and at > began_at:
             counts = tuple(int(value) - int(before) for before, value in zip(counted, values, strict=True))
-            increases.append(Increase(track, at, counts))
+            increases.append(Increase(track, counted_at, at, counts))
         counted_at, counted = at, values
     return _Baseline((counted_at, *counted), baseline.bounds, baseline.first_at)
 
@@ -192,16 +194,19 @@ def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], 
     did not have this series then. A process that is newly discovered or relabelled has no such series.
     """
     processes = {process_of(track.labels) for track in candidates.values()}
-    repeated_scrapes = {
-        (process, sample[0])
+    previous_scrapes = {
+        (process, sample[0]): previous[0]
         for track in tracks
         if (process := process_of(track.labels)) in processes
-        for sample in track.samples[1:]
+        for previous, sample in pairwise(track.samples)
     }
     for key, track in candidates.items():
         at, *values = track.samples[0]
         scrape = (process_of(track.labels), at)
+        since = previous_scrapes.get(scrape)
         # Before an outage the histogram may not have been queried yet, so its absence then proves nothing.
-        if scrape in repeated_scrapes or (scrape in progress.resumed and not track.bounds):
-            progress.increases.append(Increase(track, at, [int(value) for value in values]))
+        if since is None and not track.bounds:
+            since = progress.resumed.get(scrape)
+        if since is not None:
+            progress.increases.append(Increase(track, since, at, [int(value) for value in values]))
             progress.baselines[key] = progress.baselines[key]._replace(first_at=None)

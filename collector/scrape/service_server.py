@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import match_all, parse_matchers, parse_selector
@@ -18,15 +19,24 @@ from collector.scrape import deltas, metrics_page
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
 from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
 from collector.scrape.metrics_page import bound_of, without_bound
+from collector.scrape.observers import Observer
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.replicas import INDISTINCT, Replicas
 from collector.scrape.server import PAGE_LIMITS, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import Reading, Series
+from fivenines_core.wire.series import Reading, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
 
 _VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
+
+
+class Sampling(NamedTuple):
+    """Who counted some requests, and in which time: the ``covered_seconds`` up to the second ``at``."""
+
+    observer: Observer
+    at: int
+    covered_seconds: int
 
 
 class ServiceServer:
@@ -36,6 +46,7 @@ class ServiceServer:
 
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, components: ServiceComponents) -> None:
         self.target = target
+        self.observer = Observer(target.name, target.zone)
         self._config, self._components = counters, components
         self._counter_name, self._total_matchers = parse_selector(counters.total)
         self._bad_matchers, self._excluded_matchers = (
@@ -86,25 +97,38 @@ class ServiceServer:
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
         if process.counters and (missing := self.missing_labels(list(process.counters))):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
+        since = self._replicas.counted_since(process, at)
+        sampling = Sampling(self.observer, int(at), seconds_covered(since, at))
         return ScrapeResult(
-            readings=self.readings(self._increases_by_version(process, at), at),
+            readings=self.readings(self._increases_by_version(process, at), sampling),
             warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if process.counters else "",
             commit=commit,
         )
 
-    def readings(self, increases_by_version: Mapping[str, Mapping[str, int]], at: float) -> tuple[Reading, ...]:
+    def readings(
+        self, increases_by_version: Mapping[str, Mapping[str, int]], sampling: Sampling
+    ) -> tuple[Reading, ...]:
         """Convert the increases of counters and buckets, by software version and label set, to ledger readings."""
         has_versions = self._config.build_info or self._config.version_label
         admitted: dict[str | None, Counter[str]] = {}
         for reported, increases in increases_by_version.items():
-            admitted.setdefault(self._versions.admit(reported, at) if has_versions else None, Counter()).update(
-                increases
-            )
+            version = self._versions.admit(reported, sampling.at) if has_versions else None
+            admitted.setdefault(version, Counter()).update(increases)
         readings: list[Reading] = []
         for version, increases in admitted.items():
-            latencies = self._latencies(increases, version)
-            counts: dict[Series, dict[Outcome, int]] = {series: {} for series in latencies if any(latencies[series])}
-            readings += deltas.to_readings(counts | self._counts_by_series(increases, version), at, latencies)
+            latencies = self._latencies(increases)
+            counts = self._counts_by_table(increases)
+            timed_tables = [table for table, buckets in latencies.items() if any(buckets)]
+            readings += (
+                Reading(
+                    series=self._series(sampling.observer, table, version),
+                    at=sampling.at,
+                    counts=counts.get(table, {}),
+                    latency=latencies.get(table, ()),
+                    covered_seconds=sampling.covered_seconds,
+                )
+                for table in dict.fromkeys([*timed_tables, *counts])
+            )
         return tuple(readings)
 
     def _increases_by_version(self, process: ProcessSnapshot, at: float) -> Mapping[str, Mapping[str, int]]:
@@ -121,12 +145,12 @@ class ServiceServer:
             by_version.setdefault(version, {})[sample] = increase
         return by_version
 
-    def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
+    def total(self, text: str) -> dict[str, dict[Outcome, int]]:
         """Return each component's counts since its processes started."""
         counted: Counter[str] = Counter()
         for process in self._parse_processes(text):
             counted.update(deltas.increases(ScrapedPage(), ScrapedPage(counters=process.counters)))
-        return self._counts_by_series(counted)
+        return self._counts_by_table(counted)
 
     def labels(self, text: str) -> list[str]:
         """Return the names of the counter's labels."""
@@ -176,20 +200,18 @@ class ServiceServer:
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
-    def _counts_by_series(
-        self, increases: Mapping[str, int], version: str | None = None
-    ) -> dict[Series, dict[Outcome, int]]:
+    def _counts_by_table(self, increases: Mapping[str, int]) -> dict[str, dict[Outcome, int]]:
         """Group increases by component and outcome."""
-        by_series: dict[Series, dict[Outcome, int]] = {}
+        by_table: dict[str, dict[Outcome, int]] = {}
         for sample, increase in increases.items():
             labels = labels_of(sample)
             if "le" not in labels:
-                counts = by_series.setdefault(self._series(self._components.table(labels), version), {})
+                counts = by_table.setdefault(self._components.table(labels), {})
                 outcome = self._outcome(labels)
                 counts[outcome] = min(counts.get(outcome, 0) + increase, COUNT_MAX)
-        return by_series
+        return by_table
 
-    def _latencies(self, increases: Mapping[str, int], version: str | None) -> dict[Series, tuple[int, ...]]:
+    def _latencies(self, increases: Mapping[str, int]) -> dict[str, tuple[int, ...]]:
         """Return the latency histogram of each component's successful requests."""
         histograms: dict[tuple[str, str], Counter[float]] = {}
         for sample, increase in increases.items():
@@ -202,20 +224,18 @@ class ServiceServer:
             if is_countable(by_bound) and (unit := unit_ms(self._config, by_bound)):
                 buckets = to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()})
                 by_table.setdefault(table, []).append(buckets)
-        return {
-            self._series(table, version): tuple(map(sum, zip(*rows, strict=True))) for table, rows in by_table.items()
-        }
+        return {table: tuple(map(sum, zip(*rows, strict=True))) for table, rows in by_table.items()}
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
         if self._excluded_matchers and match_all(self._excluded_matchers, labels):
             return Outcome.CUSTOMER_FAULT
         return Outcome.SERVER_FAULT if match_all(self._bad_matchers, labels) else Outcome.SUCCESS
 
-    def _series(self, table: str, version: str | None) -> Series:
+    def _series(self, observer: Observer, table: str, version: str | None) -> Series:
         return Series(
             vantage=_VANTAGES[self._config.counted_by],
-            host=self.target.name,
-            zone=self.target.zone,
+            host=observer.host,
+            zone=observer.zone,
             operation=OperationClass.CHECK,
             table=table,
             software_version=version,

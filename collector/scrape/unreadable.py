@@ -1,10 +1,10 @@
-"""Report a service as a trouble of fivenines when none of its servers' counters can be read for long (shell)."""
+"""Report a trouble of fivenines when none of a service's servers, or none of its clients, can be read for long (shell)."""
 
 from collections.abc import Mapping
 
 from collector.scrape.replicas import INDISTINCT
 from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import TroubleKind, service_component
+from fivenines_core.wire.troubles import TroubleKind
 
 UNREADABLE_SECONDS = 600.0
 """Longer than a deployment's restart, and shorter than a restarted alarm engine waits for a trouble to be reported."""
@@ -13,19 +13,22 @@ _READABLE = ("", "partial_response", INDISTINCT)
 
 
 class UnreadableServices:
-    """Tracks since when each service has had no readable target. ``services`` maps target names to their services."""
+    """Tracks since when each source of traffic has had no readable target.
 
-    def __init__(self, services: Mapping[str, str], board: TroubleBoard) -> None:
-        self._services, self._board = services, board
+    ``sources`` maps each target's name to the name of its source in a trouble, such as ``clients of shop``.
+    """
+
+    def __init__(self, sources: Mapping[str, str], board: TroubleBoard) -> None:
+        self._sources, self._board = sources, board
         self._failing_since: dict[str, float] = {}
 
     def record(self, target: str, problem: str, now: float) -> None:
         """Record the result of a scrape at a monotonic time. Targets of no service are ignored."""
-        if (service := self._services.get(target)) is None:
+        if (source := self._sources.get(target)) is None:
             return
         if problem in _READABLE:
-            self._failing_since.pop(service, None)
-            self._board.clear(TroubleKind.COUNTERS_UNREADABLE, service_component(service))
-        elif now - self._failing_since.setdefault(service, now) >= UNREADABLE_SECONDS:
+            self._failing_since.pop(source, None)
+            self._board.clear(TroubleKind.COUNTERS_UNREADABLE, source)
+        elif now - self._failing_since.setdefault(source, now) >= UNREADABLE_SECONDS:
             detail = f"{target}: {problem.replace('_', ' ')}"  # not the error's text, which may hold a secret URL
-            self._board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), detail)
+            self._board.report(TroubleKind.COUNTERS_UNREADABLE, source, detail)

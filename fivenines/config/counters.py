@@ -4,14 +4,14 @@
 names those of its callers, or of a load balancer in front of it.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, Self
 from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.names import host_and_port
-from collector.config.customers import CalledHost
+from collector.config.customers import CalledHost, CustomersConfig
 from collector.config.scrape import CountedRequests, Matching, Selector
 from collector.config.scrape_access import ScrapeAccess
 from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
@@ -139,6 +139,14 @@ def counter_settings(
     source = "prometheus" if counters.prometheus else "page"
     counter_fields = counters.model_dump(include=set(CountedRequests.model_fields))
     return {"service": service, "counted_by": counted_by, "source": source, "targets": targets, **counter_fields}
+
+
+def shared_host_problems(customers: CustomersConfig) -> Iterator[tuple[str, str]]:
+    """Yield the service and a message for each host in ``clients.hosts`` whose requests count for another service."""
+    for service, hosts in customers.service_hosts.items():
+        for host in hosts:
+            if (other := customers.services_by_host[host]) != service:
+                yield service, f"{host} is also a host of {other}; add each service's port, or remove one of them"
 
 
 def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:

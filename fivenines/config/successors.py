@@ -19,7 +19,7 @@ Saved = Mapping[str, Any]
 """A resolved configuration as JSON values. It may be empty, or come from an earlier version."""
 _SECTIONS: dict[str, Any] = {
     "canary": {"checks", "endpoints"},
-    "collector": {"service_counters"},
+    "collector": {"service_counters", "customers"},
     "cfa": {"destinations", "jobs"},
 }
 
@@ -117,6 +117,8 @@ def _monitored(saved: Saved) -> dict[str, frozenset[Hashable]]:
         targets[probe.get("service") or probe["name"]].add(repr([probe.get(key) for key in REQUEST_KEYS]))
     for counters in _entries(saved, "collector", "service_counters"):
         targets[counters["service"]] |= {(counters["total"], target["url"]) for target in counters["targets"]}
+    for name, hosts in saved.get("collector", {}).get("customers", {}).get("service_hosts", {}).items():
+        targets[name].update(hosts)
     for name, job in saved.get("cfa", {}).get("jobs", {}).items():
         targets[name].add((job.get("token_file"), job.get("token_sha256")))
     return {name: frozenset(own) for name, own in targets.items()}

@@ -13,6 +13,9 @@ from fivenines_core.wire.observation import Connection, Level, Observation, Oper
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
 """Upper bounds of the latency buckets, suited to DynamoDB's single-digit-ms promise. One more holds the rest."""
 
+COVERED_SECONDS_MAX = 86_400
+"""The longest time for which one reading stands."""
+
 DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_budget_ratio")
 """A storage node's gauges of data durability. Of several samples in one scrape, the worst (highest) is used."""
 
@@ -63,6 +66,11 @@ class Reading:
     latency: tuple[int, ...] = ()
     failures: tuple[Observation, ...] = ()
     covered_seconds: int = 1
+
+
+def seconds_covered(since: float, at: float) -> int:
+    """Return ``covered_seconds`` for a counter's increase between its samples of ``since`` and ``at``."""
+    return max(1, min(int(at) - int(since), COVERED_SECONDS_MAX))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

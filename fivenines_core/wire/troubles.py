@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
+from fivenines_core.wire.traffic import TrafficSource
+
 TROUBLES_PATH = "/v1/troubles"
 
 
@@ -49,6 +51,6 @@ class Trouble:
     is_over: bool = False
 
 
-def service_component(service: str) -> str:
-    """Return the component name under which a trouble with a whole service is reported."""
-    return f"service {service}"
+def service_component(service: str, source: TrafficSource = "servers") -> str:
+    """Return the component name under which a trouble with all of a service's servers, or clients, is reported."""
+    return f"service {service}" if source == "servers" else f"clients of {service}"

@@ -64,10 +64,11 @@ def evaluate(
 def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
     """Return True if the trouble is that of a service whose checks have already found it down."""
     return any(
-        trouble.component in map(service_component, incident.services)
+        trouble.component in (service_component(service, "servers"), service_component(service, "clients"))
         for incident in incidents
         if incident.checks
         and (incident.state, incident.severity, incident.category) == ("open", "page", "availability")
+        for service in incident.services
     )
 
 

@@ -208,7 +208,7 @@ def _is_target_in_scope(target: TargetState, scope: Mapping[str, str]) -> bool:
         if name in scope:
             return target.target == scope[name]
     if "zone" in scope:
-        return target.zone == scope["zone"]
+        return target.role != "client" and target.zone == scope["zone"]
     return target.role == "router"
 
 

@@ -63,7 +63,7 @@ def test_a_histogram_first_read_after_an_outage_counts_no_history() -> None:
     ledger.read(response(series({85: 100_000, 100: 100_000})))
     later = {400: 100_010, 415: 100_020}
     result = ledger.read(response(series(later), bucket("1", {400: 50_000, 415: 50_010}), bucket("+Inf", later)))
-    assert sum(result.readings[0].latency) == 10
+    assert sum(sum(reading.latency) for reading in result.readings) == 10
 
 
 def test_first_failures_count_even_if_they_arrive_before_the_rest_of_their_scrape() -> None:

@@ -48,7 +48,7 @@ class Shop(FakeServer):
 async def test_growth_of_two_replicas_reaches_feed_and_ledger(
     config_of: Callable[..., CollectorConfig], form: Callable[[CollectorRegistry], bytes]
 ) -> None:
-    """Each is counted by its address and zone, without the check's own requests."""
+    """Each is counted by its address and zone, also on the route that a check probes."""
     one, two = Shop(), Shop()
     one.form = two.form = form
     one.serve("200", 1000)
@@ -60,13 +60,18 @@ async def test_growth_of_two_replicas_reaches_feed_and_ledger(
         one.serve("503", 2)
         one.serve("200", 50, route="/health")
         two.serve("200", 4, route="/search")
-        entries = await eventually(client, lambda entries: sum(counted(entries).values()) >= 13)
+        entries = await eventually(client, lambda entries: sum(counted(entries).values()) >= 63)
         series = {r.series for entry in entries for r in entry.readings}
         assert {(s.host, s.zone, s.table) for s in series} == {
             (f"shop/127.0.0.1:{one.port}", "az1", "shop/checkout"),
+            (f"shop/127.0.0.1:{one.port}", "az1", "shop/health"),
             (f"shop/127.0.0.1:{two.port}", "az2", "shop/search"),
         }
-        assert await sums(client) == {"shop/checkout": {"success": 7, "server_fault": 2}, "shop/search": {"success": 4}}
+        assert await sums(client) == {
+            "shop/checkout": {"success": 7, "server_fault": 2},
+            "shop/health": {"success": 50},
+            "shop/search": {"success": 4},
+        }
 
 
 async def test_a_server_without_the_counter_is_unknown(

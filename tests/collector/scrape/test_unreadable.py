@@ -23,7 +23,7 @@ def lasting(board):
 
 def test_a_restart_and_a_missing_pod_are_quiet_but_the_loss_of_all_pods_is_not():
     board = TroubleBoard()
-    services = UnreadableServices({"a": "shop", "b": "shop", "c": "blog"}, board)
+    services = UnreadableServices({"a": "service shop", "b": "service shop", "c": "clients of shop"}, board)
     for now in range(0, 7200, 2):
         services.record("a", "connect_refused" if 3600 <= now < 3660 else "", now)
         services.record("b", "timeout", now)
@@ -41,7 +41,7 @@ def test_a_restart_and_a_missing_pod_are_quiet_but_the_loss_of_all_pods_is_not()
 )
 def test_counters_that_were_read_are_not_unreadable(target, problem):
     board = TroubleBoard()
-    services = UnreadableServices({"a": "shop"}, board)
+    services = UnreadableServices({"a": "service shop"}, board)
     for now in (0, 3600):
         services.record(target, problem, now)
     assert not lasting(board)
