@@ -146,9 +146,12 @@ class ServiceBoard:
         timeline = self.book.timeline(self.names[number])
         end = ceil(self.at)
         start = end - seconds
-        if not self.book.has_ledger and self._was_probed_before_record(number, timeline, start):
+        if not self.book.has_ledger and self._needs_ledger(number, timeline, start):
             return Uptime()
         return timeline.uptime(start, end, objective=1.0 - float(self._allowed_failure_ratio[number]))
+
+    def _needs_ledger(self, number: int, timeline: Timeline, start: float) -> bool:
+        return self.book.counts_traffic(self.names[number]) or self._was_probed_before_record(number, timeline, start)
 
     def _was_probed_before_record(self, number: int, timeline: Timeline, start: float) -> bool:
         """Return whether a service was probed after ``start`` but before the record began, as after an upgrade."""
@@ -216,6 +219,13 @@ class ServiceBoard:
         for word in set(text.casefold().split()):
             matches = [number for number in matches if word in self._searched_text(number)]
         return matches
+
+    def is_configured(self, number: int) -> bool:
+        """Return whether an operator has named a service, here or at a canary. Other names only came with counts."""
+        name = self.names[number]
+        is_probed = self._states.facts[number].has_checks or bool(self._is_probed[number])
+        is_listed = name in self._config.inventory.services or name in self._config.services
+        return is_listed or is_probed or name == self._store_name
 
     def _searched_text(self, number: int) -> str:
         return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()

@@ -2,7 +2,7 @@
 
 There are two sources. The alarm engine's *record* holds outages to the second, and is used for all times at which the
 engine was running. The collector's database, the *ledger*, has only the counts of good and bad results for each
-five-minute interval. It is used for the other times, and for services that have request counters but no checks.
+five-minute interval. It is used for the other times, and for the failed requests that belong to no outage.
 
 For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
 failed in each of its twelve intervals. The rest of the day comes from the record.
@@ -18,16 +18,17 @@ from cfa.detectors.jobs.tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.incidents.silence import matches
-from cfa.services.estimate import CHECKS, TABLE_PROBES, LedgerShares
-from cfa.services.interval_shares import IntervalShares
-from cfa.services.planned import PlannedWork, planned_work
+from cfa.services.estimate import CHECKS, CLIENTS, SERVERS, TABLE_PROBES, LedgerShares
+from cfa.services.interval_shares import NO_SHARES, IntervalShares, worst_shares
+from cfa.services.planned import PlannedWork, excluded_spans, planned_work
+from cfa.services.scattered import without_excluded, without_lone_client
 from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
-_NO_SHARES = IntervalShares()
 DOWN_SHARE = 0.5
 """A service counts as down while at least this share of it fails.
 
@@ -85,13 +86,16 @@ class UptimeBook:
         self.shares = shares or LedgerShares(inventory)
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
-        self.planned = planned_work(record.windows, exclusions, inventory.renames, at)
+        self._exclusions = list(exclusions)
+        self.planned = planned_work(record.windows, self._exclusions, inventory.renames, at)
         self._planned_by_pattern: dict[str, list[PlannedWork]] = {}
         """The planned work by the pattern of its services. Each keeps only the rest of its scope, such as a zone."""
         for work in self.planned:
             scope = dict(work.scope)
             pattern = scope.pop("service", "*")
             self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
+        self._scraped = {inventory.renames.name(name) for name in record.watched.traffic}
+        """The services whose servers or clients the engine has watched."""
         self._running = clip(record.watched.running, record.since, ceil(at))
         """The times at which the engine was running."""
         # The record may have begun at an upgrade, which stopped the old engine in the middle of an interval. After a
@@ -109,7 +113,15 @@ class UptimeBook:
         with_checks = {name for name in all_names if self._has_checks(name)}
         # The ledger keeps a service's counts by source: checks, probes of DynamoDB tables, or request counters.
         counted = {name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources}
-        return sorted(with_checks | counted)
+        return sorted(with_checks | self._scraped | (counted - self.names_from_data()))
+
+    def names_from_data(self) -> set[str]:
+        """Return the names that only clients have sent, such as tenants. They look like services, but never were."""
+        has_configuration = bool(self.inventory.services or self.inventory.endpoints)
+        if not has_configuration:  # history files can be read without one
+            return set()
+        of_clients = {name for name, sources in self.shares.services.items() if sources.keys() <= set(CLIENTS)}
+        return of_clients - self.inventory.services.keys() - self._scraped
 
     def services_with_failures(self) -> set[str]:
         """Return all services that may have any downtime."""
@@ -131,11 +143,28 @@ class UptimeBook:
     # --- One service's timeline ---
 
     def timeline(self, service: str) -> Timeline:
-        """Return a service's timeline. It is measured by its checks while it had any, and else by request counters."""
+        """Return a service's timeline, by the sources that count for its uptime."""
         names = self.inventory.renames.all_names(service)
-        recorded = self._recorded_time(names)
-        shares = self._shares_of(service, recorded)
-        return Timeline(service, recorded, self._outages(service), shares, self._planned_work_of(names))
+        sources = self._sources_of(service)
+        outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
+        planned = self._planned_work_of(names)
+        recorded = self._recorded_time(names) if "checks" in sources else []
+        estimated = self._estimated_shares(service) if "checks" in sources else NO_SHARES
+        counted = self._counted_shares(service, planned) if self.counts_traffic(service) else NO_SHARES
+        return Timeline(service, recorded, outages, planned, estimated=estimated, counted=counted)
+
+    def _sources_of(self, service: str) -> Sequence[EvidenceSource]:
+        settings = self.inventory.services.get(service)
+        if settings is None:
+            return ALL_SOURCES
+        return ("checks",) if settings.has_tables else settings.uptime_from
+
+    def counts_traffic(self, service: str) -> bool:
+        """Return whether a service has had real requests that count for its uptime."""
+        in_ledger = self.shares.services.get(service, ())
+        is_counted = SERVERS in in_ledger or any(source in in_ledger for source in CLIENTS)
+        has_traffic = is_counted or service in self._scraped
+        return has_traffic and any(source != "checks" for source in self._sources_of(service))
 
     def _recorded_time(self, names: list[str]) -> list[Span]:
         """Return the times in which the engine recorded the results of a service's checks, under any of its names."""
@@ -144,24 +173,48 @@ class UptimeBook:
             return intersect(watched.get(names[0], []), self._running)  # the usual case needs no sorting
         return intersect(union(span for name in names for span in watched.get(name, ())), self._running)
 
-    def _shares_of(self, service: str, recorded: list[Span]) -> IntervalShares:
-        """Return the share of failures in each of the ledger's intervals, for the times that the record lacks."""
-        sources = self.shares.services.get(service, {})
-        counter_sources = [source for source in sources if source not in (CHECKS, TABLE_PROBES)]
-        if counter_sources and not self._has_checks(service):
-            counts = sources[min(counter_sources)]  # the sources are numbered from the best to the worst
-            left_out = recorded  # if the service had checks earlier, their record is used for those times
-            is_estimate = False
-        elif CHECKS in sources:
-            counts = sources[CHECKS]
-            left_out = self._never_estimated
-            is_estimate = True
-        else:
-            return _NO_SHARES
+    def _estimated_shares(self, service: str) -> IntervalShares:
+        """Return the share of failed probes in each of the ledger's intervals, for the times that the record lacks."""
+        counts = self.shares.services.get(service, {}).get(CHECKS)
+        if counts is None:
+            return NO_SHARES
         times_with_counts = clip(counts.watched, self.record.since, self.at)
-        if left_out:
-            times_with_counts = subtract(times_with_counts, left_out)
-        return IntervalShares(times_with_counts, counts.failures, is_estimate)
+        return IntervalShares(subtract(times_with_counts, self._never_estimated), counts.failures)
+
+    def _counted_shares(self, service: str, planned: Sequence[PlannedWork]) -> IntervalShares:
+        """Return the share of failed requests in each of the ledger's intervals, by the worse of servers and clients."""
+        sources = self._sources_of(service)
+        by_source = {
+            source: counts
+            for source, counts in self.shares.services.get(service, {}).items()
+            if (source == SERVERS and "servers" in sources) or (source in CLIENTS and "clients" in sources)
+        }
+        watched = self._traffic_time(service, union(span for counts in by_source.values() for span in counts.watched))
+        exclusions = excluded_spans(self._exclusions, self.inventory.renames, service)
+        wholly_planned = union((work.start, work.end) for work in planned if not work.scope)
+        of_each_source = []
+        for source, counts in by_source.items():
+            failures = without_excluded(counts.failures, counts.flagged, watched, exclusions, wholly_planned)
+            if source in CLIENTS:
+                failures = without_lone_client(failures, self._lone_client_times(service), watched)
+            of_each_source.append(failures)
+        return IntervalShares(watched, worst_shares(of_each_source))
+
+    def _traffic_time(self, service: str, intervals_with_counts: Sequence[Span]) -> list[Span]:
+        """Return the times in which a service's servers or clients were read.
+
+        The record has them to the second. An interval with counts of which it knows nothing is watched as a whole: its
+        counts came late, or under an older release.
+        """
+        names = self.inventory.renames.all_names(service)
+        recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded)
+        unrecorded = subtract(intervals_with_counts, recorded_intervals)
+        return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
+
+    def _lone_client_times(self, service: str) -> list[Span]:
+        of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
+        return union(stretch.span for outage in of_clients for stretch in outage.stretches if stretch.share == 0)
 
     def _planned_work_of(self, names: list[str]) -> list[PlannedWork]:
         """Return a service's own planned work, and the times in which work took down a service that it needs."""
@@ -179,7 +232,7 @@ class UptimeBook:
         return planned
 
     def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
-        """Return the times in a period in which any of these services was down by its checks, planned or not."""
+        """Return the times in a period in which any of these services was down by any source, planned or not."""
         down = []
         for service in services:
             for outage in self._outages(self.inventory.renames.name(service)):
@@ -196,7 +249,7 @@ class UptimeBook:
         """
         explained = []  # the seconds of downtime that each recorded stretch has within the interval
         for outage in self._outages(service):
-            if outage.started_at >= counted.end:
+            if outage.source != "checks" or outage.started_at >= counted.end:
                 continue
             for stretch in outage.stretches:
                 if stretch.start <= counted.end and counted.start < stretch.end:
@@ -227,6 +280,10 @@ class UptimeBook:
         # The interval in which the record began also has earlier results, so it counts as unrecorded.
         first_whole_interval = interval_of(record_began_at) + INTERVAL_SECONDS
         return subtract([(start, end)], clip(recorded_intervals, first_whole_interval, inf))
+
+
+def _is_of_lone_client(outage: RecordedOutage) -> bool:
+    return outage.source == "clients" and {stretch.share for stretch in outage.stretches} == {0}
 
 
 def _whole_intervals(since: float, until: float) -> Span:

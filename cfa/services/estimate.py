@@ -4,16 +4,17 @@ The counts are ``Totals`` from the ledger, the collector's database. Each row of
 counted and by whom. ``totals.keys`` lists the distinct keys, and the array ``totals.key`` holds each row's index into
 that list. A *share* is the fraction of an interval's probes or requests that failed.
 
-For a service that has only request counters, these shares are its downtime. For a service with checks, the alarm engine
-records outages to the second, and the shares are only an estimate for the *unrecorded* times, such as when the engine
+The shares of servers and clients are the basis of :mod:`cfa.services.scattered`. The outages of checks are recorded to
+the second by the alarm engine, so their shares are only an estimate for the *unrecorded* times, such as when the engine
 was not running. The estimate is the share of the worst check, counting only failures that enough locations saw.
 
 Totals are read in two passes. Totals by table show when services were watched and when any check failed; for a check,
-the "table" is its service. The larger totals by check are then needed only for the times with failures.
+the "table" is its service. The larger totals by check are then needed only for the times with failures: to tell
+the locations apart, and to take the probes of a route off the servers' counts.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from math import ceil
 from typing import NamedTuple
@@ -22,10 +23,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.services.count_grid import count_grids, shares_at_quorum
-from cfa.services.interval_shares import NO_FAILURES, SHARE, START, Failures
+from cfa.services.counting import good_and_bad
+from cfa.services.interval_shares import NO_FAILURES, START, Failures, Floats, worst_shares
+from cfa.services.own_probes import without_own_probes
 from cfa.statistics.spans import Span, Stretch, clip, insert
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.model.subject import is_check, part_of, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
@@ -33,8 +36,13 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 CHECKS = 0
 """A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
+SERVERS = 1
+CLIENTS = (2, 3)
+"""Clients count single attempts, or whole calls with their retries."""
 TABLE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
+MIN_REQUESTS = 30
+"""An interval's failed requests are divided by at least this, so that one failure at night is not five minutes."""
 
 Unexplained = Callable[[str, Stretch, float], float]
 """A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
@@ -51,6 +59,20 @@ class _Series(NamedTuple):
     source: int
 
 
+class FailingIntervals(NamedTuple):
+    """The services, each with the start of an interval, whose failures can only be judged with totals by check."""
+
+    of_checks: list[tuple[str, int]]
+    of_probed_servers: list[tuple[str, int]]
+
+    def between(self, start: int, end: int) -> "FailingIntervals":
+        """Return those that begin in ``[start, end)``."""
+        return FailingIntervals(
+            [(service, at) for service, at in self.of_checks if start <= at < end],
+            [(service, at) for service, at in self.of_probed_servers if start <= at < end],
+        )
+
+
 @dataclass(slots=True)
 class SourceCounts:
     """The watched times and the failures of one service from one source.
@@ -61,23 +83,32 @@ class SourceCounts:
 
     watched: list[Span] = field(default_factory=list)
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
+    flagged: Failures = field(default_factory=lambda: NO_FAILURES)
+    """The part of the servers' or clients' failures that the ledger has flagged as excluded."""
 
     @property
     def failures(self) -> Failures:
         """All chunks as one, in order. Of several shares for one interval, the worst counts."""
         if len(self.chunks) > 1:
-            joined = np.concatenate(self.chunks, axis=1)
-            worst_first = joined[:, np.argsort(-joined[SHARE])]
-            # np.unique sorts by start, and picks the first column for each start, which is now the worst.
-            _, first_of_each_interval = np.unique(worst_first[START], return_index=True)
-            self.chunks = [worst_first[:, first_of_each_interval]]
+            self.chunks = [worst_shares(self.chunks)]
         return self.chunks[0]
+
+    def add_flagged(self, flagged: Failures) -> None:
+        """Add to the flagged failures."""
+        if flagged.size:
+            self.flagged = worst_shares([self.flagged, flagged])
 
     def keep(self, start: float, end: float) -> None:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
-        starts = self.failures[START]
-        self.chunks = [self.failures[:, (start <= starts) & (starts < end)]]
+        self.chunks = [_beginning_in(self.failures, start, end)]
+        self.flagged = _beginning_in(self.flagged, start, end)
+
+
+def _beginning_in(failures: Failures, start: float, end: float) -> Failures:
+    if not failures.size:
+        return failures
+    return failures[:, (start <= failures[START]) & (failures[START] < end)]
 
 
 class LedgerShares:
@@ -99,6 +130,7 @@ class LedgerShares:
             for source, counts in sources.items():
                 own = self._counts(service, source)
                 own.chunks += counts.chunks
+                own.add_flagged(counts.flagged)
                 for start, end in counts.watched:
                     insert(own.watched, start, end)
 
@@ -110,15 +142,16 @@ class LedgerShares:
 
     # --- Totals by table: when each service was watched, and the failures of its request counters ---
 
-    def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
-        """Add totals by table. Return each service and interval in which checks failed, for :meth:`add_checks`.
+    def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> FailingIntervals:
+        """Add totals by table, and return the failures that are left for :meth:`add_checks`.
 
         The counts of checks are used only in the ``unrecorded`` times.
         """
         series_of_keys = [self._series_of(key, with_checks=bool(unrecorded)) for key in totals.keys]
         all_series = list(dict.fromkeys(series for series in series_of_keys if series))
+        failing = FailingIntervals([], [])
         if not all_series:
-            return []
+            return failing
 
         # The grids have a row for each series and a column for each interval.
         # Keys that belong to no series are summed in an extra last row, which is then ignored.
@@ -137,18 +170,27 @@ class LedgerShares:
         for row, first, stop in _runs_of_true(has_data):
             self._add_watched(all_series[row], int(starts[first]), int(starts[stop - 1]) + INTERVAL_SECONDS)
 
-        # The shares of checks depend on the locations, so they are left to add_checks. All others are stored now.
-        failing_checks = []
         has_failed = has_data & (bad[:unused_row] > 0)
-        for row in np.flatnonzero(has_failed.any(axis=1)).tolist():
-            service, source = all_series[row]
-            failed = has_failed[row]
-            if source == CHECKS:
-                failing_checks += [(service, start) for start in starts[failed].tolist()]
+        for row in np.flatnonzero(is_of_checks & has_failed.any(axis=1)).tolist():
+            failing.of_checks.extend((all_series[row].service, start) for start in starts[has_failed[row]].tolist())
+
+        of_servers = (key for key in totals.keys if key.vantage is Vantage.SERVER)
+        with_own_probes = {_Series(self._service_of(key), SERVERS) for key in of_servers if self._is_probed_part(key)}
+        for series, failures, flagged in _failed_requests(totals, series_of_keys):
+            if series in with_own_probes:
+                failing.of_probed_servers.extend((series.service, int(start)) for start in failures[START])
             else:
-                shares = bad[row, failed] / (good[row, failed] + bad[row, failed])
-                self._counts(service, source).chunks.append(np.array([starts[failed], shares]))
-        return failing_checks
+                self._add_failed_requests(series, failures, flagged)
+        return failing
+
+    def _is_probed_part(self, key: TotalKey) -> bool:
+        settings = self._inventory.services.get(self._service_of(key))
+        return settings is not None and part_of(key.table or "") in settings.probed_parts.values()
+
+    def _add_failed_requests(self, series: _Series, failures: Failures, flagged: Failures) -> None:
+        counts = self._counts(series.service, series.source)
+        counts.chunks.append(failures)
+        counts.add_flagged(flagged)
 
     def _add_watched(self, series: _Series, start: int, end: int) -> None:
         # The time is widened to whole steps: an hourly check has counts in only one interval of twelve, but it watches
@@ -190,13 +232,26 @@ class LedgerShares:
         shortest = min(intervals, default=1.0)  # the default is rounded up to one interval
         return ceil(shortest / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
-    # --- Totals by check: the estimated failures of checks ---
+    # --- Totals by check: the estimated failures of checks, and the failures of servers that count our probes ---
 
-    def add_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
-        """Estimate the failed shares of these services from totals by check.
+    def add_checks(self, totals: Totals, failing: FailingIntervals, unexplained: Unexplained) -> None:
+        """Add the failures that :meth:`add_tables` has left, from totals by check.
 
-        ``unexplained`` takes off the failures that recorded outages already account for.
+        ``unexplained`` takes off the failed probes that recorded outages already account for.
         """
+        if failing.of_checks:
+            self._estimate_checks(totals, {service for service, _ in failing.of_checks}, unexplained)
+        if failing.of_probed_servers:
+            self._add_probed_servers(totals, {_Series(service, SERVERS) for service, _ in failing.of_probed_servers})
+
+    def _add_probed_servers(self, totals: Totals, wanted: set[_Series]) -> None:
+        real_requests = without_own_probes(totals, self._inventory)
+        series_of_keys = [self._series_of(key, with_checks=False) for key in totals.keys]
+        for series, failures, flagged in _failed_requests(real_requests, series_of_keys):
+            if series in wanted:
+                self._add_failed_requests(series, failures, flagged)
+
+    def _estimate_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
         # Collect each check's keys, as indexes into ``totals.keys``. A key's ``endpoint`` is the name of its check.
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
@@ -204,12 +259,9 @@ class LedgerShares:
             if service in services and _is_of_check(key) and not key.recused:
                 keys_by_check[service, key.endpoint or ""].append(number)
 
-        # The rows are sorted by key once. Searching all of them for each check would take too long.
-        # The rows of key ``k`` then lie in ``sorted_rows`` from ``first_row_of_key[k]`` to ``first_row_of_key[k + 1]``.
-        sorted_rows = np.argsort(totals.key, kind="stable")
-        first_row_of_key = np.searchsorted(totals.key[sorted_rows], np.arange(len(totals.keys) + 1))
+        rows_of_key = totals.rows_by_key()
         for (service, check), keys in keys_by_check.items():
-            rows = [sorted_rows[first_row_of_key[key] : first_row_of_key[key + 1]] for key in keys]
+            rows = [rows_of_key[key] for key in keys]
             self._add_check(service, check, totals.take(np.concatenate(rows)), unexplained)
 
     def _add_check(self, service: str, check: str, totals: Totals, unexplained: Unexplained) -> None:
@@ -230,6 +282,34 @@ class LedgerShares:
         if failures:
             one_column_each = np.array(failures).T
             self._counts(service, CHECKS).chunks.append(one_column_each)
+
+
+def _failed_requests(
+    totals: Totals, series_of_keys: Sequence[_Series | None]
+) -> Iterator[tuple[_Series, Failures, Failures]]:
+    """Yield each series of servers or clients that has failures, with all of them, and with those that are flagged."""
+    keys_by_series = defaultdict(list)
+    for number, series in enumerate(series_of_keys):
+        if series and series.source not in (CHECKS, TABLE_PROBES):
+            keys_by_series[series].append(number)
+    if not keys_by_series:
+        return
+    good, bad = good_and_bad(totals)
+    flagged = bad * np.array([key.excluded for key in totals.keys])[totals.key]
+    rows_of_key = totals.rows_by_key()
+    for series, keys in keys_by_series.items():
+        rows = np.concatenate([rows_of_key[key] for key in keys])
+        if not bad[rows].any():
+            continue
+        starts, interval_of_rows = np.unique(totals.start[rows], return_inverse=True)
+        requests = np.maximum(np.bincount(interval_of_rows, good[rows] + bad[rows]), MIN_REQUESTS)
+        failed_shares = np.bincount(interval_of_rows, bad[rows]) / requests
+        flagged_shares = np.bincount(interval_of_rows, flagged[rows]) / requests
+        yield series, _as_failures(starts, failed_shares), _as_failures(starts, flagged_shares)
+
+
+def _as_failures(starts: Ints, shares: Floats) -> Failures:
+    return np.array([starts[shares > 0], shares[shares > 0]])
 
 
 def _is_of_check(key: TotalKey) -> bool:

@@ -28,8 +28,6 @@ class IntervalShares:
 
     watched: Sequence[Span] = ()
     failures: Failures = field(default_factory=lambda: NO_FAILURES)
-    is_estimate: bool = False
-    """True if the shares come from checks, whose outages are normally recorded to the second. Uptime reports this."""
 
     def seconds_in(self, spans: Iterable[Span]) -> float:
         """Return the seconds of downtime within ``spans``."""
@@ -77,14 +75,32 @@ class IntervalShares:
             failures[SHARE, column] = max(0.0, 1.0 - good_seconds / unplanned_seconds) if unplanned_seconds else 0.0
         # Intervals wholly within the maintenance may stay, because failures count only in watched time.
         remaining_failures = failures[:, failures[SHARE] > 0]
-        return IntervalShares(subtract(self.watched, planned), remaining_failures, self.is_estimate)
+        return IntervalShares(subtract(self.watched, planned), remaining_failures)
 
     def _touching(self, start: float, end: float) -> Failures:
         """Return the failed intervals that overlap the time from ``start`` to ``end``."""
-        starts = self.failures[START]
-        first = starts.searchsorted(start - INTERVAL_SECONDS, "right")  # the first interval that ends after ``start``
-        stop = starts.searchsorted(end)  # the first interval that begins at ``end`` or later
-        return self.failures[:, first:stop]
+        columns = columns_between(self.failures, start, end)
+        return self.failures[:, columns.start : columns.stop]
+
+
+NO_SHARES = IntervalShares()
+
+
+def columns_between(failures: Failures, start: float, end: float) -> range:
+    """Return the columns of the failed intervals that overlap the time from ``start`` to ``end``."""
+    starts = failures[START]
+    first = starts.searchsorted(start - INTERVAL_SECONDS, "right")  # the first interval that ends after ``start``
+    stop = starts.searchsorted(end)  # the first interval that begins at ``end`` or later
+    return range(first, stop)
+
+
+def worst_shares(several: Sequence[Failures]) -> Failures:
+    """Join several arrays of failures, in order of time. Of several shares for one interval, the worst counts."""
+    joined = np.concatenate([NO_FAILURES, *several], axis=1)
+    in_order = joined.take(np.argsort(joined[START], kind="stable"), axis=1)
+    first_of_each_interval = np.flatnonzero(np.diff(in_order[START], prepend=-np.inf))
+    worst = np.maximum.reduceat(in_order[SHARE], first_of_each_interval)
+    return np.array([in_order[START, first_of_each_interval], worst])
 
 
 def _downtime_until(times: Floats, failures: Failures) -> Floats:

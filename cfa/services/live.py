@@ -42,6 +42,9 @@ WAIT_SECONDS = 1.0
 """A request waits at most this long for a read. After that it gets the figures of the read before."""
 UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
 """The ledger's latest intervals may still change, so they are read again each time."""
+LOOK_BACK_SECONDS = 86_400
+LOOK_BACK_EVERY_SECONDS = 3_600.0
+"""Counts of requests may be delivered later still, so the last day is read again once an hour."""
 
 
 class _Basis(NamedTuple):
@@ -49,7 +52,7 @@ class _Basis(NamedTuple):
 
     exclusions: list[LedgerExclusion]
     has_counted_services: bool
-    """True if any service has request counters but no checks, so that all of its uptime comes from the ledger."""
+    """True if any service has real traffic, whose scattered failures are only in the ledger."""
 
 
 class LiveUptime:
@@ -67,6 +70,7 @@ class LiveUptime:
         self._basis: _Basis | None = None
         self._refreshed_at = -inf
         self._counted_at = -inf
+        self._looked_back_at = -inf
         self._task: asyncio.Task[None] | None = None
 
     def book(self) -> UptimeBook:
@@ -131,7 +135,7 @@ class LiveUptime:
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
         """Read the ledger's intervals that are new or may have changed.
 
-        A service with only request counters needs every interval. Services with checks need only the intervals that the
+        A service with real traffic needs every interval. Services with only checks need only the intervals that the
         engine has not recorded.
         """
         evaluator = self._engine.evaluator
@@ -141,7 +145,9 @@ class LiveUptime:
         with_checks |= evaluator.checks.recorder.watched.services.keys()
         # Requests are counted by "table", which names a service, a route, or a database table that is no service.
         with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
-        basis = _Basis(self._exclusions, has_counted_services=bool(with_counters - with_checks))
+        with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
+        with_counters |= evaluator.checks.recorder.watched.traffic.keys()
+        basis = _Basis(self._exclusions, has_counted_services=bool(with_counters))
         if basis == self._basis and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
             return
         already_read = self._read if basis == self._basis else []
@@ -149,6 +155,9 @@ class LiveUptime:
         book = self.book()
         start = book.record.since
         end = interval_of(book.at) + INTERVAL_SECONDS
+        looks_back = basis.has_counted_services and time.monotonic() - self._looked_back_at >= LOOK_BACK_EVERY_SECONDS
+        if looks_back:
+            already_read = clip(already_read, start, end - LOOK_BACK_SECONDS)
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]
@@ -169,3 +178,5 @@ class LiveUptime:
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis
         self._counted_at = time.monotonic()
+        if looks_back:
+            self._looked_back_at = self._counted_at

@@ -13,7 +13,9 @@ import msgspec
 
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import matches
+from cfa.statistics.spans import Span, union
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.exclusion import LedgerExclusion
 
 _SAME_START_SECONDS = 60.0
@@ -80,6 +82,17 @@ def planned_work(
     ]
 
 
+def excluded_spans(exclusions: Iterable[LedgerExclusion], renames: Renames, service: str) -> list[Span]:
+    """Return the times of the exclusions that may apply to some of a service's real requests."""
+    spans = []
+    for exclusion in exclusions:
+        scope = _scope_of(exclusion, renames)
+        is_of_one_check = "endpoint" in scope
+        if exclusion.in_force and not is_of_one_check and matches("service", scope.get("service", "*"), service):
+            spans.append((exclusion.start, exclusion.end))
+    return union(spans)
+
+
 def _belong_together(window: PlannedWork, exclusion: LedgerExclusion) -> bool:
     # Each collector numbers its own exclusions, so two exclusions may have the same id. The start tells them apart.
     return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < _SAME_START_SECONDS
@@ -92,7 +105,11 @@ def _scope_of(exclusion: LedgerExclusion, renames: Renames) -> dict[str, str]:
     """
     narrowing_conditions = exclusion.where.items() - _ALL_CHECKS
     scope = dict(narrowing_conditions)
-    service = scope.pop("table", None) or scope.get("service")
+    table = scope.pop("table", "")
+    service = owner_of(table) or scope.get("service")
     if service:
         scope["service"] = renames.name(service)
+    is_one_part = service_of(table) is not None
+    if is_one_part:
+        scope["table"] = with_owner(table, scope["service"])
     return {key: glob.escape(value) for key, value in scope.items()}

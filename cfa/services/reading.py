@@ -60,20 +60,21 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
 
     These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
     locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
+    They are also read where servers failed whose counts include our own probes.
     """
     if not len(tables.start):
         return
     start = int(tables.start.min())
     end = int(tables.start.max()) + INTERVAL_SECONDS
-    failed_intervals = book.shares.add_tables(tables, book.unrecorded(start, end))
-    if not failed_intervals:
+    all_failing = book.shares.add_tables(tables, book.unrecorded(start, end))
+    if not any(all_failing):
         return
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
-        services = {service for service, interval in failed_intervals if since <= interval < until}
-        if services:
+        failing = all_failing.between(since, until)
+        if any(failing):
             by_check = await ledger.totals("checks", since, until)
             # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
-            book.shares.add_checks(by_check, services, book.unexplained_share)
+            book.shares.add_checks(by_check, failing, book.unexplained_share)
 
 
 async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:

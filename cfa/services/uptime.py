@@ -1,7 +1,8 @@
 """Compute a service's uptime, downtime and budget in time; every view takes them from here (pure).
 
-Downtime is the length of the recorded outages, each with the share that failed. Outages that overlap count once, and
-neither planned work nor unwatched time counts. Uptime is 1 − downtime ÷ watched time. See ``docs/guide/uptime.md``.
+Downtime is the length of the recorded outages, each with the share that failed, plus the *scattered* failed requests
+that belong to none. Outages that overlap count once, and neither planned work nor unwatched time counts. Uptime is
+1 − downtime ÷ watched time. See ``docs/guide/uptime.md``.
 
 A ``Span`` is a start and an end. A ``Stretch`` is a span of downtime with the share of the service that failed in it:
 60 seconds with a share of 0.5 count as 30 ``seconds`` of downtime.
@@ -10,13 +11,18 @@ A ``Span`` is a start and an end. A ``Stretch`` is a span of downtime with the s
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import pairwise
+from math import inf
 from typing import Literal, NamedTuple
 
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.services.interval_shares import IntervalShares
 from cfa.services.planned import PlannedWork
+from cfa.services.same_outage import SameOutage, same_outages
+from cfa.services.scattered import less_charged, without_explained
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union, worst_of
+from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
@@ -48,7 +54,8 @@ class Uptime:
 class DowntimeRow:
     """The part of one outage that lies in a period. A service's rows add up to its downtime.
 
-    The kinds ``estimated`` and ``counted`` are runs of five-minute intervals with failed probes or requests.
+    The kinds ``estimated`` and ``counted`` are runs of five-minute intervals with failed probes, or with scattered
+    failed requests. The other kinds are recorded, and have the sources that they were ``seen_by``.
     """
 
     service: str
@@ -60,6 +67,7 @@ class DowntimeRow:
     incident: str | None = None
     summary: str = ""
     is_ongoing: bool = False
+    seen_by: tuple[EvidenceSource, ...] = ()
 
 
 class _Piece(NamedTuple):
@@ -81,11 +89,25 @@ class _Downtime(NamedTuple):
     planned: float = 0.0
 
 
-class Timeline:
-    """The watched time and the downtime of one service, from two sources.
+class _LedgerDowntime(NamedTuple):
+    """Downtime that is known only by five-minute intervals: all of it, and the part outside planned work."""
 
-    During the ``recorded`` spans, the alarm engine has noted the ``outages`` to the second. For other times, ``shares``
-    has the share of failed results in each five minutes, from the collector's database (the ledger).
+    kind: Literal["estimated", "counted"]
+    total: IntervalShares
+    unplanned: IntervalShares
+
+    def between(self, start: float, end: float) -> _Downtime:
+        unplanned = self.unplanned.seconds_in([(start, end)])
+        total = self.total.seconds_in([(start, end)])
+        return _Downtime(unplanned, planned=max(0.0, total - unplanned))
+
+
+class Timeline:
+    """The watched time and the downtime of one service.
+
+    The alarm engine has noted the ``outages`` to the second, and the results of checks during the ``recorded`` spans.
+    The collector's database (the ledger) adds the failed share of each five minutes: ``estimated`` is that of the probes
+    at other times, and ``counted`` that of the real requests.
 
     ``planned`` is the service's excluded maintenance, whose scope is empty unless it is limited to a zone, an address
     or a check.
@@ -96,19 +118,45 @@ class Timeline:
         service: str,
         recorded: Sequence[Span],
         outages: Sequence[RecordedOutage],
-        shares: IntervalShares,
         planned: Sequence[PlannedWork],
+        *,
+        estimated: IntervalShares,
+        counted: IntervalShares,
     ) -> None:
         self.service = service
-        self.watched = recorded or shares.watched
-        if recorded and shares.watched:  # most services have only one of the two, and need no merge
-            self.watched = union([*recorded, *shares.watched])
+        self._outages = outages
+        self._estimated_time = estimated.watched
+        self._checked_time = _joined(recorded, estimated.watched)
+        self._traffic_time = counted.watched
+        self.watched = _joined(self._checked_time, self._traffic_time)
         self.planned = union((work.start, work.end) for work in planned if not work.scope)
         """The times of excluded work on the whole service."""
-        self._shares = shares
-        self._unplanned_shares = shares.outside(self.planned) if self.planned and shares.watched else shares
         partial_work = [work for work in planned if work.scope]
         self._pieces = self._cut(outages, partial_work) if outages else []
+
+        self._from_ledger: list[_LedgerDowntime] = []
+        if estimated.failures.size:
+            estimated = self._beyond_traffic_outages(estimated)
+            self._from_ledger.append(_LedgerDowntime("estimated", estimated, estimated.outside(self.planned)))
+        if counted.failures.size:
+            scattered = self._scattered(counted, estimated)
+            unplanned = IntervalShares(subtract(scattered.watched, self.planned), scattered.failures)
+            self._from_ledger.append(_LedgerDowntime("counted", scattered, unplanned))
+
+    def _beyond_traffic_outages(self, estimated: IntervalShares) -> IntervalShares:
+        """Return the estimate without the downtime that was recorded from servers and clients in the same time."""
+        charged = []
+        for piece in self._pieces:
+            if piece.outage.source != "checks":
+                charged += piece.cut_to(clip(estimated.watched, *piece.stretch.span))
+        return less_charged(estimated, [piece.stretch for piece in charged])
+
+    def _scattered(self, counted: IntervalShares, estimated: IntervalShares) -> IntervalShares:
+        """Return the failed requests that no other downtime accounts for."""
+        blips = [piece.stretch for piece in self._pieces if piece.outage.is_blip]
+        outages = [piece.stretch for piece in self._pieces if not piece.outage.is_blip]
+        outages += estimated.stretches([(-inf, inf)])
+        return less_charged(without_explained(counted, outages), [*outages, *blips])
 
     def _cut(self, outages: Sequence[RecordedOutage], partial_work: Sequence[PlannedWork]) -> list[_Piece]:
         """Split the watched downtime into planned and unplanned pieces, and return them in order, without overlaps.
@@ -121,8 +169,12 @@ class Timeline:
         for outage in outages:
             covering = [(work.start, work.end) for work in partial_work if work.covers(outage.scope)]
             excluded = union([*self.planned, *covering]) if covering else self.planned
+            # That one source could be read says nothing about how another's outage went on.
+            watched = self._checked_time if outage.source == "checks" else self._traffic_time
             for stretch in outage.stretches:
-                seen = clip(self.watched, stretch.start, stretch.end)
+                if stretch.share == 0 and outage.source != "checks":
+                    continue  # only a lone client failed
+                seen = clip(watched, stretch.start, stretch.end)
                 if excluded:
                     planned += _Piece(stretch, outage, is_planned=True).cut_to(intersect(seen, excluded))
                     seen = subtract(seen, excluded)
@@ -143,19 +195,14 @@ class Timeline:
         for (since, until, share), outage, is_planned in self._pieces[first:stop]:
             yield _Piece(Stretch(max(start, since), min(end, until), share), outage, is_planned)
 
-    def _from_shares(self, start: float, end: float) -> _Downtime:
-        """Return a period's downtime according to the ledger's shares."""
-        if not self._shares.watched:
-            return _Downtime()
-        unplanned = self._unplanned_shares.seconds_in([(start, end)])
-        if not self.planned:
-            return _Downtime(unplanned)
-        total = self._shares.seconds_in([(start, end)])
-        return _Downtime(unplanned, planned=max(0.0, total - unplanned))
-
     def _downtime(self, start: float, end: float) -> _Downtime:
         """Return a period's downtime from the shares and the recorded outages together, to the millisecond."""
-        unplanned, planned = self._from_shares(start, end)
+        unplanned = 0.0
+        planned = 0.0
+        for shares in self._from_ledger:
+            seconds = shares.between(start, end)
+            unplanned += seconds.unplanned
+            planned += seconds.planned
         for piece in self._between(start, end):
             if piece.is_planned:
                 planned += piece.stretch.seconds
@@ -189,52 +236,73 @@ class Timeline:
             watched_seconds=watched,
             planned_seconds=length(clip(self.planned, start, end)),
             planned_downtime_seconds=planned_down,
-            uptime_estimated=self._shares.is_estimate and bool(clip(self._shares.watched, start, end)),
+            uptime_estimated=bool(clip(self._estimated_time, start, end)),
         )
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
-        """Return the unplanned downtime of a period, in order."""
+        """Return the unplanned downtime of a period, in order. Scattered failures may lie on top of an outage."""
+        return sorted([*self.outage_stretches(start, end), *self._ledger_stretches("counted", start, end)])
+
+    def outage_stretches(self, start: float, end: float) -> list[Stretch]:
+        """Return the unplanned downtime of a period without the scattered failures, in order."""
         recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_planned]
-        return sorted([*recorded, *self._unplanned_shares.stretches([(start, end)])])
+        return sorted([*recorded, *self._ledger_stretches("estimated", start, end)])
+
+    def _ledger_stretches(self, kind: str, start: float, end: float) -> Iterator[Stretch]:
+        for shares in self._from_ledger:
+            if shares.kind == kind:
+                yield from shares.unplanned.stretches([(start, end)])
+
+    @cached_property
+    def _outage_of_record(self) -> dict[str, SameOutage]:
+        return same_outages(self._outages)
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages of a period in order, including those that were wholly planned."""
-        by_outage: dict[str, list[_Piece]] = {}
+        by_outage: dict[SameOutage, list[_Piece]] = {}
         for piece in self._between(start, end):
-            by_outage.setdefault(piece.outage.id, []).append(piece)
-        rows = [self._row(pieces) for pieces in by_outage.values()]
-        # In the ledger, each run of consecutive intervals with failures counts as one outage.
-        failed_intervals = self._shares.stretches([(start, end)])
-        for since, until in union(stretch.span for stretch in failed_intervals):
-            down, planned = self._from_shares(since, until)
-            rows.append(
-                DowntimeRow(
-                    service=self.service,
-                    kind="estimated" if self._shares.is_estimate else "counted",
-                    began_at=since,
-                    ended_at=until,
-                    downtime_seconds=round(down, 6),
-                    planned_downtime_seconds=round(planned, 6),
-                )
-            )
+            by_outage.setdefault(self._outage_of_record[piece.outage.id], []).append(piece)
+        rows = [self._row(outage, pieces) for outage, pieces in by_outage.items()]
+        for shares in self._from_ledger:
+            rows += self._ledger_rows(shares, start, end)
         return sorted(rows, key=lambda row: row.began_at)
 
-    def _row(self, pieces: Sequence[_Piece]) -> DowntimeRow:
+    def _ledger_rows(self, shares: _LedgerDowntime, start: float, end: float) -> Iterator[DowntimeRow]:
+        """Yield a row for each run of consecutive intervals with failures."""
+        failed_intervals = shares.total.stretches([(start, end)])
+        for since, until in union(stretch.span for stretch in failed_intervals):
+            down, planned = shares.between(since, until)
+            yield DowntimeRow(
+                service=self.service,
+                kind=shares.kind,
+                began_at=since,
+                ended_at=until,
+                downtime_seconds=round(down, 6),
+                planned_downtime_seconds=round(planned, 6),
+            )
+
+    def _row(self, outage: SameOutage, pieces: Sequence[_Piece]) -> DowntimeRow:
         """Sum the pieces of one outage. Its times are those of its unplanned part, if it has one."""
-        outage = pieces[0].outage
+        main = outage.main
         unplanned = [piece for piece in pieces if not piece.is_planned]
         dated = unplanned or pieces
         return DowntimeRow(
             service=self.service,
-            kind="blip" if outage.is_blip else "outage",
+            kind="blip" if main.is_blip else "outage",
             began_at=dated[0].stretch.start,
             ended_at=dated[-1].stretch.end,
             downtime_seconds=round(sum(piece.stretch.seconds for piece in unplanned), 6),
             planned_downtime_seconds=round(sum(piece.stretch.seconds for piece in pieces if piece.is_planned), 6),
             incident=outage.incident,
-            summary=outage.summary,
-            is_ongoing=outage.is_ongoing,
+            summary=main.summary,
+            is_ongoing=any(record.is_ongoing for record in outage.records),
+            seen_by=outage.seen_by,
         )
+
+
+def _joined(spans: Sequence[Span], others: Sequence[Span]) -> Sequence[Span]:
+    """Return the times that are in either. Most services have only one of the two, and need no merge."""
+    return union([*spans, *others]) if spans and others else spans or others
 
 
 def _budget_remaining(down_seconds: float, allowed_seconds: float) -> float:

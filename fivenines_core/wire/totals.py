@@ -120,6 +120,12 @@ class Totals:
             raise ValueError("not totals: a key that is not there")
         return totals
 
+    def rows_by_key(self) -> list[Ints]:
+        """Return the indexes of each key's rows. This sorts once; searching all rows for each key would be slow."""
+        sorted_rows = np.argsort(self.key, kind="stable")
+        first_rows = np.searchsorted(self.key[sorted_rows], np.arange(1, len(self.keys)))
+        return np.split(sorted_rows, first_rows)
+
     def take(self, rows: NDArray[np.bool_] | Ints) -> Self:
         """Return the rows selected by a mask or by indexes."""
         return type(self)(

@@ -119,15 +119,19 @@ def _failures(
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
         return [Failure(*span) for span in subtract(unplanned, pauses)]
     spans: list[Span] = []
-    for stretch in timeline.stretches(rows[0].began_at, rows[-1].ended_at):
+    for stretch in timeline.outage_stretches(rows[0].began_at, rows[-1].ended_at):
         insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
     spans = subtract(spans, planned)
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
-    return [
-        Failure(since, until, timeline.uptime(since, min(until, at + 1), 1.0).downtime_seconds)
-        for since, until in spans
-    ]
+    return [Failure(since, until, _outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
+
+
+def _outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:
+    """Return the downtime of the outages in a time, or None if it was not watched."""
+    if not clip(timeline.watched, start, end):
+        return None
+    return round(sum((stretch.seconds for stretch in timeline.outage_stretches(start, end)), 0.0), 3)
 
 
 def _has_muted(window: Window, incident: Incident) -> bool:

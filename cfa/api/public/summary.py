@@ -64,7 +64,7 @@ class SummaryBuilder:
         self._region, self._book = evaluator.config.region, book
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
         board = ServiceBoard(evaluator, catalogue, harmful, at, book)
-        numbers = board.find(names=self._published)
+        numbers = board.find(names=self._published) if names else list(filter(board.is_configured, board.order))
         self.rows = {row.name: row for row in map(board.row, numbers[:MAX_SERVICES])}
         """The published services that the alarm engine knows, by name."""
         self._timelines = {name: book.timeline(name) for name in self.rows}

@@ -127,8 +127,9 @@ def build_report(
     bins.add(cells, tables, latency)
     bins.locations.add(sum_rows("locations", rows))
     book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
-    if len(tables.start) and (failing := book.shares.add_tables(tables, book.unrecorded(bins.trends.since, now))):
-        book.shares.add_checks(sum_rows("checks", rows), {service for service, _ in failing}, book.unexplained_share)
+    if len(tables.start):
+        failing = book.shares.add_tables(tables, book.unrecorded(bins.trends.since, now))
+        book.shares.add_checks(sum_rows("checks", rows), failing, book.unexplained_share)
     return assemble_report(terms, aggregator, bins, incidents, book)
 
 

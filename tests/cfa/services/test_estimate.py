@@ -1,4 +1,4 @@
-"""Uptime from the ledger's counts: for request counters, and for checks without a record."""
+"""Uptime from the ledger's counts, for checks without a record."""
 
 import json
 
@@ -64,16 +64,6 @@ async def test_nothing_is_estimated_where_there_is_a_record():
     assert await figures([row(0, 3, 2)], UptimeRecord().with_outages([outage])) == (77, 300, True)
 
 
-async def test_counters_weigh_each_interval_alike():
-    server = {"vantage": Vantage.SERVER, "operation": OperationClass.CHECK, "table": "api/orders"}
-    rows = [
-        row(0, 1_000_000, 0, **server),
-        row(1, 5, 5, **server),
-        row(1, 0, 9, **server | {"vantage": Vantage.CUSTOMER}),
-    ]
-    assert await figures(rows, service="api") == (150, 600, False)
-
-
 async def test_a_few_probes_before_a_stop_do_not_stand_for_five_minutes():
     assert await figures([row(0, 300, 0), row(1, 0, 7)], every="1s") == (7, 600, True)
 
@@ -85,5 +75,5 @@ async def test_failures_beside_a_recorded_outage_are_estimated():
 
 @pytest.mark.parametrize(("planned", "seconds"), [(70, 0), (45, 15)])
 async def test_an_intervals_failures_are_put_down_to_its_planned_work_first(planned, seconds):
-    record = UptimeRecord(windows=[PlannedWork(START + 20, START + 20 + planned, {"service": "api"})])
-    assert await figures([row(0, 240, 60, vantage=Vantage.SERVER, table="api")], record, "api") == (seconds, 300, False)
+    record = UptimeRecord(windows=[PlannedWork(START + 20, START + 20 + planned, {"service": "shop"})])
+    assert await figures([row(0, 240, 60)], record) == (seconds, 300, True)

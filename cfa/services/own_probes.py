@@ -1,0 +1,59 @@
+"""Take fivenines' own probes off the servers' counts of the routes that checks probe (pure).
+
+Otherwise, a route with few real requests would look better with each healthy probe. The counts are ``Totals`` from the
+ledger: ``totals.keys`` lists what was counted, and ``totals.key`` holds each row's index into that list.
+"""
+
+from collections import defaultdict
+from dataclasses import replace
+
+import numpy as np
+
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import part_of, service_of_key
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.totals import TotalKey, Totals
+
+_ANSWERED = (OUTCOMES.index(Outcome.SUCCESS), OUTCOMES.index(Outcome.SERVER_FAULT))
+"""The outcomes that a canary and a server count alike. A probe that got no response may never have arrived."""
+
+
+def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
+    """Return totals by check in which the servers' counts of each probed route lack its probes.
+
+    No count falls below zero, so probes that the servers have not counted take nothing from other routes.
+    """
+    probe_keys = defaultdict(list)
+    server_keys = defaultdict(list)
+    for number, key in enumerate(by_check.keys):
+        service = inventory.services.get(inventory.renames.name(service_of_key(key) or ""))
+        if service is None:
+            continue
+        if _is_of_probes(key) and key.endpoint in service.probed_parts:
+            probe_keys[service.name, service.probed_parts[key.endpoint]].append(number)
+        elif key.vantage is Vantage.SERVER:
+            server_keys[service.name, part_of(key.table or "")].append(number)
+    if not probe_keys or not len(by_check.start):
+        return by_check
+
+    counts = by_check.counts.copy()
+    intervals = (by_check.start - by_check.start.min()) // INTERVAL_SECONDS
+    rows_of_key = by_check.rows_by_key()
+    for route, keys in probe_keys.items():
+        probe_rows = np.concatenate([rows_of_key[number] for number in keys])
+        for outcome in _ANSWERED:
+            probes_left = np.zeros(intervals.max() + 1, np.int64)
+            np.add.at(probes_left, intervals[probe_rows], counts[outcome, probe_rows])
+            for number in server_keys[route]:  # one for each zone
+                rows = rows_of_key[number]
+                taken = np.minimum(counts[outcome, rows], probes_left[intervals[rows]])
+                counts[outcome, rows] -= taken
+                probes_left[intervals[rows]] -= taken
+    return replace(by_check, counts=counts)
+
+
+def _is_of_probes(key: TotalKey) -> bool:
+    """Return whether these are a canary's requests, including the retries with which it confirms a failure."""
+    return key.vantage is Vantage.CANARY and key.level is not Level.CALL
