@@ -128,7 +128,8 @@ def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
     return replace(
         graph,
         uptime=[step.uptime for step in steps],
-        downtime_seconds=[step.downtime_seconds for step in steps],
+        # Scattered failures are spread over their whole interval, also over a short step in which everything failed.
+        downtime_seconds=[step.downtime_seconds and min(step.downtime_seconds, step.watched_seconds) for step in steps],
         uptime_estimated=any(step.uptime_estimated for step in steps),
     )
 

@@ -43,12 +43,16 @@ def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[st
 
 
 def is_note(incident: Incident) -> bool:
-    """Return whether the services work despite the incident: it is about a certificate or a minority of locations."""
+    """Return whether the services work despite the incident: it is about a certificate, few locations or a lone client."""
     if incident.reason == CertificateExpiryDetector.reason:
         return True
     if incident.source is not Source.CHECKS:
         return False
     for part in incident.affected:
+        if part.traffic and not part.traffic.lone_client:
+            return False
+        if part.traffic and not part.checks:
+            continue
         is_of_one_location = "observer_zone" in part.scope
         # A ticket for occasional failures has no downtime if too few locations see them.
         is_below_quorum = incident.severity == "ticket" and part.downtime_seconds == 0

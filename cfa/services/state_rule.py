@@ -136,6 +136,8 @@ def _failing_since(facts: ServiceFacts, incident: Incident) -> float:
     # A shared incident dates from whichever of its services failed first, so the service's own time is preferred.
     if _is_shared(incident) and facts.checks and facts.checks.since:
         return facts.checks.since
+    if _is_shared(incident) and part and part.traffic:
+        return part.traffic.since
     return incident.first_failure_at
 
 

@@ -129,7 +129,11 @@ class ServiceStates:
             return False
         if facts.checks and facts.checks.has_recent_result and facts.do_canaries_report:
             return False
-        return any(each.fails and _is_about_checks(each.incident) for each in facts.open_incidents)
+        failing = [each.incident for each in facts.open_incidents if each.fails]
+        parts = [incident.part_of(facts.service) for incident in failing]
+        if any(part and part.traffic for part in parts):
+            return False  # its state rests on real requests
+        return any(map(_is_about_checks, failing))
 
 
 def _is_about_checks(incident: Incident) -> bool:

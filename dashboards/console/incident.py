@@ -113,6 +113,8 @@ def silence_text(incident: Incident) -> str:
     scope = {key: incident.scope[key] for key in silence_scope(incident) if key in incident.scope}
     if services := _silenced_services(incident):
         subject = wording.listing(services)
+    elif "table" in scope and incident.affected:
+        subject = scope["table"]  # a part of a service, such as api/acme
     elif list(scope) == ["region"]:
         subject = "any service"
     else:
@@ -123,9 +125,11 @@ def silence_text(incident: Incident) -> str:
 
 
 def _silenced_services(incident: Incident) -> list[str]:
-    """Return the services that have not recovered; none if the incident is about a location or not about checks."""
+    """Return the services that have not recovered; none if the incident is about a location, a part or a database."""
+    if incident.scope.keys() & {"observer_zone", "table"}:
+        return []
     parts = [part for part in incident.affected if part.state != "recovered"] or incident.affected
-    return [] if "observer_zone" in incident.scope else sorted(part.service for part in parts)
+    return sorted(part.service for part in parts)
 
 
 def _chips(incident: Incident, zone: str) -> tuple[str, ...]:

@@ -6,12 +6,17 @@ from dataclasses import dataclass
 from dashboards.console import overview, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.subject import part_of
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import WindowCounts
 from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.traffic import UNSPLIT
 
 COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
+SOURCES = {"canary": "checks", "server": "servers", "customer": "clients"}
+"""The same for a service that has an uptime."""
 LOCATION_COLUMNS_MAX = 4
 """With more locations, a check's tiles wrap instead of forming a table."""
 TABLES_MAX = 8
@@ -91,16 +96,45 @@ def failed_checks(series: Series | None, location: str) -> str:
 def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
     """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them."""
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
+    headings = COUNTED_BY | {"customer": "Clients"} if service.has_uptime else COUNTED_BY
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
-            windows[part.scope["table"]][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
+            windows[part.scope["table"]][headings[part.vantage]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
     shown = {table: windows[table] for table in worst[:TABLES_MAX]}
-    return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
+    return [name for name in headings.values() if any(name in row for row in shown.values())], shown
+
+
+def has_traffic(service: ServiceDetail) -> bool:
+    """Return whether a service has an uptime, and servers or clients count its real requests."""
+    return service.has_uptime and (service.source == "counters" or service.counters is not None)
+
+
+def measured_by(service: ServiceDetail) -> str:
+    """Say who has results for a service, such as "checks and clients"."""
+    vantages = {part.vantage for part in service.parts}
+    sources = [name for vantage, name in SOURCES.items() if vantage in vantages]
+    return join_names(sources) if sources and has_traffic(service) else service.source or ""
+
+
+def counts_heading(service: ServiceDetail) -> str:
+    """Return the heading above the counts of a service that has an uptime."""
+    if service.source == "counters":
+        return "Requests that succeeded"
+    return "Probes and requests that succeeded" if service.counters else "Probes that succeeded"
+
+
+def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
+    """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
+    if not service.has_uptime or part.vantage == "canary" or "table" not in part.scope:
+        return ""
+    return f"{part_of(part.scope['table']) or UNSPLIT} ({SOURCES.get(part.vantage, part.vantage)})"
 
 
 def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service, such as "check shop-home" or "table orders, counted by servers"."""
+    if label := traffic_label(service, part):
+        return label
     kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
     label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
     return label if part.vantage == "canary" else f"{label}, counted by {part.vantage}s"
@@ -126,7 +160,9 @@ def explain_shortfall(
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
         sentences.append(f"In the last {span}, only {few(failing)} saw failures.")
-    if incidents == 0 and service.blips_total:
+    if incidents == 0 and has_traffic(service):
+        sentences.append("There was no incident: the failures were too short or too scattered to page.")
+    elif incidents == 0 and service.blips_total:
         sentences.append(
             f"There was no incident, only {wording.plural(service.blips_total, 'blip')} too short to page."
         )

@@ -15,6 +15,7 @@ from cfa.reports.generating.compute import read_days
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
 from cfa.services.reading import read_shares
+from cfa.services.scattered import MAX_UNREAD_SECONDS
 from cfa.statistics.spans import Span
 from fivenines.analysis.frames import CountFrames, outage_frame
 from fivenines.analysis.uptime_frames import downtime_frame, steps_of, uptime_frame
@@ -97,7 +98,8 @@ class Dataset:
     async def _read_book(self, start: float, end: float) -> UptimeBook:
         now, first = self._clock(), interval_of(start)
         stop = max(first, interval_of(min(end - 1e-3, now)) + INTERVAL_SECONDS)
-        record = await self._records.read_record(first, now)
+        # The first interval may hold the late counts of an earlier outage.
+        record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
         async with self._records.open_ledger((first, stop)) as ledger:
             book = UptimeBook(self._records.config.inventory, record, now, await ledger.excluded_times())
             await read_shares(book, ledger, first, stop)

@@ -31,6 +31,7 @@ DOWNTIME_COLUMNS = {
     "incident": "string",
     "summary": "string",
     "is_ongoing": "bool",
+    "seen_by": "object",
 }
 
 

@@ -16,9 +16,10 @@ from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
 from cfa.services.book import UptimeBook, UptimeRecord
-from cfa.services.reading import add_totals
+from cfa.services.reading import add_totals, read_shares
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 Progress = Callable[[float], None]
 """A callback that gets the fraction of the work that is done."""
@@ -35,8 +36,10 @@ async def fill_counts(
     records: Records, counts: TrendCounts, record: UptimeRecord, now: float, progress: Progress
 ) -> UptimeBook:
     """Add everything that the empty ``counts`` needs, and return the book of the same time. Raises ``OSError``."""
-    async with records.open_ledger((counts.until - 1, counts.until)) as ledger:
+    async with records.open_ledger((counts.until - 1, counts.until + INTERVAL_SECONDS)) as ledger:
         book = UptimeBook(records.config.inventory, record, now, await ledger.excluded_times())
+        if counts.until == interval_of(now):  # uptime is counted up to now, and so includes the running interval
+            await read_shares(book, ledger, counts.until, counts.until + INTERVAL_SECONDS)
     seconds = counts.until - counts.since
     if not isinstance(records.counts, CollectorConfig) or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
         await _add_span(records, counts, book, (counts.since, counts.until), progress)

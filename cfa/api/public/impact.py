@@ -31,13 +31,14 @@ class Impact:
 
     ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
     failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
-    ``is_planned`` is true if it fails now within maintenance.
+    ``is_planned`` is true if it fails now within maintenance, and ``is_of_traffic`` if real requests show it.
     """
 
     service: str
     is_outage: bool
     is_open: bool
     is_planned: bool = False
+    is_of_traffic: bool = False
     unplanned: Sequence[Failure] = ()
 
     @property
@@ -92,7 +93,14 @@ def impact_of(
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
-    return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
+    return Impact(
+        service=service,
+        is_outage=is_outage,
+        is_open=is_open,
+        is_planned=is_planned,
+        is_of_traffic=bool(part and part.traffic),
+        unplanned=unplanned,
+    )
 
 
 def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:

@@ -225,7 +225,8 @@ class SummaryBuilder:
         state = _STATES[row.state]
         if state not in ("disrupted", "degraded"):
             return state
-        if row.source == "canaries" and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
+        rests_on_probes = row.source == "canaries" and not any(each.is_open and each.is_of_traffic for each in impacts)
+        if rests_on_probes and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
             return "no_data"
         if any(impact.is_ongoing for impact in impacts):
             return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"

@@ -12,7 +12,8 @@ UPTIME_NOTES = (
     "Uptime is 1 − downtime ÷ watched time. Time that was not watched is neither up nor down.",
     (
         "Downtime is the length of the outages, including the very short ones (blips). Overlaps count once, and a "
-        "partial outage counts with the share that failed. Planned work and slow responses do not count."
+        "partial outage counts with the share that failed. Where real requests are counted, their scattered failures "
+        "count in the same way. Planned work and slow responses do not count."
     ),
     (
         "A service missed its objective if it was down for longer than the whole period allows. Otherwise it met it, "

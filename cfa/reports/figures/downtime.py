@@ -9,7 +9,6 @@ from itertools import pairwise
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.services.book import UptimeBook
-from cfa.services.estimate import CHECKS
 from cfa.services.uptime import DowntimeRow
 from cfa.statistics.spans import clip
 
@@ -64,17 +63,26 @@ class _Join:
         )
 
     def _is_removed(self, service: str) -> bool:
-        """Request counters need no configuration, and nor do the checks of a canary that has its own."""
+        """A service outside the configuration exists only while a canary with a configuration of its own checks it."""
         book = self._book
         if not book.inventory.services or service in book.inventory.services:
             return False
         watched = book.record.watched.services.get(service)
-        return watched[-1][1] < book.at if watched else CHECKS in book.shares.services.get(service, ())
+        return not watched or watched[-1][1] < book.at
 
     def rows(self, service: str) -> Iterator[Downtime]:
-        for row in self._timeline(service).rows(*self._span):
-            own = Downtime(**asdict(row), caused_by=self._causes(row))
-            if incident := self._incident_of(row) if own.is_recorded else self._page_during(row):
+        rows = self._timeline(service).rows(*self._span)
+        recorded = {incident.id for row in rows if (incident := self._incident_of(row))}
+        for row in rows:
+            own = Downtime(**asdict(row))
+            incident = self._incident_of(row) if own.is_recorded else self._page_during(row)
+            # Older releases recorded no outages of traffic. Only then do counted failures belong to a page.
+            is_scattered = row.kind == "counted" and (incident is None or incident.id in recorded)
+            if is_scattered:
+                yield own
+                continue
+            own = replace(own, caused_by=self._causes(row))
+            if incident:
                 summary = row.summary or incident.title or incident.summary
                 own = replace(own, incident=incident.id, summary=summary, updates=incident.updates)
             yield own

@@ -145,9 +145,10 @@ def assemble_report(
     services = [name for name in book.services() if not terms.only or name in terms.only]
     report = _report_of_counts(terms, aggregator, bins, incidents, book.at)
     report = add_uptime(report, book, services, lambda name: terms.objective_of("service", name))
+    report = replace(report, names_from_data=tuple(sorted(book.names_from_data())))
     runs = {job: book.record.runs_between(job, report.start, report.end) for job in report.jobs}
     notes = uptime_notes(report.uptime, terms.inventory) if report.uptime else ()
-    trended = _services_of(aggregator)
+    trended = _services_of(aggregator).difference(report.names_from_data)
     return replace(
         report,
         runs=tuple(JobRuns(job, *counts) for job, counts in runs.items() if counts),

@@ -7,8 +7,9 @@ from cfa.reports.model.report import Downtime, Provenance, Report
 def public_report(report: Report) -> Report:
     """Return the services' figures, the times of their outages, and the updates from the status page."""
     uptime = tuple(line for line in report.uptime if not line.removed)
-    names, with_uptime = {line.service for line in uptime}, {line.service for line in report.uptime}
-    totals = tuple(line for line in report.totals if line.scope_kind == "service" and line.scope not in with_uptime)
+    names = {line.service for line in uptime}
+    skipped = {*(line.service for line in report.uptime), *report.names_from_data}
+    totals = tuple(line for line in report.totals if line.scope_kind == "service" and line.scope not in skipped)
     listed = {*names, *report.jobs, *(line.scope for line in totals)}
     return Report(
         public=True,

@@ -317,6 +317,7 @@ class Report:
     * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
     * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
     * ``public``: it is for customers, and holds only what :mod:`cfa.reports.generating.public` names.
+    * ``names_from_data``: names such as tenants, under which clients have sent counts. They are not shown as services.
     """
 
     region: str
@@ -355,6 +356,7 @@ class Report:
     runs: tuple[JobRuns, ...] = ()
     title: str = ""
     public: bool = False
+    names_from_data: tuple[str, ...] = ()
 
     @property
     def outages(self) -> list[Outage]:

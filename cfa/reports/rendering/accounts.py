@@ -25,23 +25,30 @@ class Row(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """A service's figures with its ``outages``, the seconds of its ``blips``, and its incidents without downtime."""
+    """A service's figures with its ``outages``, the seconds of its ``blips``, and its incidents without downtime.
+
+    ``scattered_seconds`` is the downtime of the failed requests that belong to no outage.
+    """
 
     title: str
     line: ServiceUptime
     outages: Sequence[Row]
     blips: Sequence[int]
+    scattered_seconds: int
     others: Sequence[tuple[ReportedIncident, Outage]]
 
     def rows(self, most: int) -> tuple[list[Row], str]:
         """Return the longest outages in order of time, and one line for all the remaining downtime."""
         by_length = sorted(self.outages, key=lambda row: -row.seconds)
         remaining = {"shorter outage": [row.seconds for row in by_length[most:]], "blip": self.blips}
-        rest = " and ".join(
+        phrases = [
             f"{wording.exact(sum(seconds))} in {wording.counted(len(seconds), noun)}"
             for noun, seconds in remaining.items()
             if seconds
-        )
+        ]
+        if self.scattered_seconds:
+            phrases.append(f"{wording.exact(self.scattered_seconds)} in scattered failed requests")
+        rest = " and ".join(phrases)
         return sorted(by_length[:most]), f"and {rest}" if rest and by_length else rest
 
 
@@ -60,13 +67,19 @@ def build_accounts(report: Report) -> list[Account]:
             others[outage.service].append((incidents[outage.incident], outage))
     accounts = []
     for line in report.uptime:
-        own = rows[line.service]
-        seconds = _whole_seconds([row.downtime_seconds for row in own], round(line.downtime_seconds or 0))
+        own = [row for row in rows[line.service] if not _is_scattered(row)]
+        parts = [row.downtime_seconds for row in own]
+        parts.append(sum(row.downtime_seconds for row in rows[line.service] if _is_scattered(row)))
+        *seconds, scattered = _whole_seconds(parts, round(line.downtime_seconds or 0))
         pairs = list(zip(own, seconds, strict=True))
         outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
         blips = [whole for row, whole in pairs if row.kind == "blip"]
-        accounts.append(Account(report.title_of(line.service), line, outages, blips, others[line.service]))
+        accounts.append(Account(report.title_of(line.service), line, outages, blips, scattered, others[line.service]))
     return accounts
+
+
+def _is_scattered(row: Downtime) -> bool:
+    return row.kind == "counted" and not row.incident and not row.updates
 
 
 def _whole_seconds(parts: Sequence[float], total: int) -> list[int]:
@@ -81,8 +94,13 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
     why = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
     if row.caused_by:
         why = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
+    remarks = []
+    if any(source != "checks" for source in row.seen_by):
+        remarks.append(f"seen by {join_names(row.seen_by)}")
     if row.is_recorded and (lasted := row.ended_at - row.began_at) > 1.1 * row.downtime_seconds + 1:
-        why += f" (spread over {wording.duration(lasted)})"
+        remarks.append(f"spread over {wording.duration(lasted)}")
+    if remarks:
+        why += f" ({'; '.join(remarks)})"
     if row.is_ongoing:
         why += "; still failing"
     incident = incidents.get(row.incident or "")

@@ -81,6 +81,10 @@ def with_uptime(report: Report) -> set[str]:
     return {line.service for line in report.uptime}
 
 
+def _without_verdict_by_requests(report: Report) -> set[str]:
+    return with_uptime(report).union(report.names_from_data)
+
+
 def counts_requests(report: Report) -> bool:
     """Return False if uptime is the only measure in the report."""
     return not report.uptime or has_store(report) or bool(ranked_totals(report, "service"))
@@ -120,7 +124,7 @@ def build_headlines(report: Report) -> list[Headline]:
     summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
     pages, locations = [], locations_by_service(report)
-    for name in with_uptime(report):
+    for name in _without_verdict_by_requests(report):
         by_scope.pop(("service", name), None)
     for (kind, scope), by_source in by_scope.items():
         first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
@@ -154,7 +158,7 @@ def locations_by_service(report: Report) -> dict[str, list[LocationLine]]:
 
 def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
     """Return one total for each table, or each service without an uptime, from its preferred source, worst first."""
-    skipped = with_uptime(report) if kind == "service" else ()
+    skipped = _without_verdict_by_requests(report) if kind == "service" else ()
     lines = sorted(
         (line for line in report.totals if line.scope_kind == kind and line.scope not in skipped),
         key=lambda line: -source_rank(line.source),

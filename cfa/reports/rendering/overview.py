@@ -26,7 +26,7 @@ class Overview(NamedTuple):
     def leaves_out(self, account: Account) -> bool:
         """Return whether there is more to say about a service."""
         if account not in self.missed:
-            return bool(account.outages or account.blips or account.others)
+            return bool(account.outages or account.blips or account.scattered_seconds or account.others)
         is_cut = any(row.notes[1:] or max(map(len, (row.why, *row.notes))) > MAX_CHARS for row in account.outages)
         return is_cut or bool(account.others or account.outages[self.rows_each :])
 

@@ -21,6 +21,7 @@ from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary
 from dashboards.console.incident_page import REASON_TEXTS
+from dashboards.console.service_detail import counts_heading, traffic_label
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
@@ -236,18 +237,19 @@ def breakdown_table(service: ServiceDetail) -> Table:
 
     The parts with the most failures in the last five minutes come first.
     """
-    counted = "Requests" if service.source == "counters" else "Probes"
     table, key_labels = (
-        _new_table(f"{counted} that succeeded" if service.has_uptime else "Rolling availability"),
+        _new_table(counts_heading(service) if service.has_uptime else "Rolling availability"),
         {"endpoint": "check" if service.kind == "service" else "endpoint"},
     )
     table.add_column("part", overflow="fold")
     for window in service.windows:
         table.add_column(window, justify="right", no_wrap=True)
-    rows = [("all", service.windows)]
+    rows = [("all checks" if service.counters else "all", service.windows)]
     for part in sorted(service.parts, key=lambda part: -part.windows["5m"].bad):
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
-        rows.append((name if part.vantage == "canary" else f"{name} ({part.vantage}s)", part.windows))
+        if part.vantage != "canary":
+            name = traffic_label(service, part) or f"{name} ({part.vantage}s)"
+        rows.append((name, part.windows))
     for name, windows in rows:
         table.add_row(
             Text(escape_for_terminal(name)), *(format_percent(each.availability) for each in windows.values())

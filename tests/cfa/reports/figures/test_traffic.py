@@ -1,0 +1,33 @@
+"""A report charges failed real requests, says who saw an outage, and takes no tenant for a service."""
+
+import msgspec
+
+from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.public import public_report
+from cfa.reports.model.period import Period
+from cfa.reports.rendering.accounts import build_accounts
+from cfa.reports.rendering.layout import build_headlines, verdicts
+from cfa.services.book import UptimeRecord
+from tests.cfa.services.test_traffic_uptime import END, START, WATCHED, clients, inventory_of, outage, servers
+
+
+def report_of(rows, outages=()):
+    terms = ReportTerms(region="local", objective=0.9999, tables={}, inventory=inventory_of())
+    record = UptimeRecord(watched=WATCHED).with_outages(outages)
+    return build_report(terms, Period.week_of(START, "UTC"), rows, now=END, record=record)
+
+
+def test_an_outage_names_its_sources_and_scattered_failures_are_one_line():
+    outages = [outage(source, 0, 3600, 0.05) for source in ("servers", "clients")]
+    (account,) = build_accounts(report_of([servers(interval, 999, 1) for interval in range(14, 24, 2)], outages))
+    (row,), rest = account.rows(4)
+    assert (row.seconds, row.why) == (180, "5% failed (seen by servers and clients; spread over 1 h)")
+    assert rest == "and 2 s in scattered failed requests"
+
+
+def test_a_tenant_gets_no_verdict_and_is_not_published():
+    of_tenant = outage("servers", 0, 100, summary="tenant birch fails", scope={"table": "shop/birch"})
+    report = report_of([servers(0, 9, 1, "shop/birch"), clients(0, 50, 50, "birch")], [of_tenant])
+    assert verdicts(report).startswith("shop missed its objective")
+    assert (build_headlines(report), [trend.service for trend in report.trends.services]) == ([], ["shop"])
+    assert b"birch" not in msgspec.json.encode(public_report(report))
