@@ -32,7 +32,7 @@ from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import TargetState
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.troubles import TroubleKind, service_component
 
 logger = logging.getLogger("collector")
 
@@ -71,16 +71,16 @@ class Scraper:
             lambda: sum(components.overflowed for components in components_per_service)
         )
         self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
-        services: dict[str, str] = {}
+        sources: dict[str, str] = {}
         for counters, components in zip(config.service_counters, components_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
-                services[target.name] = counters.service
+                sources[target.name] = service_component(counters.service, counters.counted_by)
                 if counters.source == "prometheus":
                     server = PrometheusServer(counters, target, components, config.customers.replica_labels)
                     self._servers += [server, server.durations]
                 else:
                     self._servers.append(ServiceServer(counters, target, components))
-        self._unreadable = UnreadableServices(services, TROUBLES)
+        self._unreadable = UnreadableServices(sources, TROUBLES)
 
     def states(self) -> list[TargetState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
@@ -128,7 +128,7 @@ class Scraper:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT:
             TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, server_component(target), result.detail)
-        elif not result.problem and target.role == "server":
+        elif not result.problem and target.role in ("server", "client"):
             TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, server_component(target))
         if result.warning and (target.name, result.warning) not in self._warnings:
             self._warnings.add((target.name, result.warning))
@@ -136,15 +136,15 @@ class Scraper:
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
-        if result.readings or changed:
-            submission = ScrapeSubmission(zone=target.zone, readings=result.readings, targets=changed)
-            try:
-                await self._writer.submit(submission)
-            except (StorageUnavailableError, BusyError):
-                if changed:
-                    self._states.pop(target.name)  # so that the next scrape reports the change again
-                return
-        result.commit()
+        try:
+            if result.readings:
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=result.readings))
+            result.commit()
+            if changed:  # in an entry of its own, because one with clients' counts has the customers' vantage
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, targets=changed))
+        except (StorageUnavailableError, BusyError):
+            if changed:
+                self._states.pop(target.name)  # so that the next scrape reports the change again
 
     async def _fetch_and_parse(
         self, server: ScrapedServer, session: aiohttp.ClientSession
