@@ -75,7 +75,7 @@ WORDING = {
         "counting of requests",
         "replicas behind one address cannot be told apart",
         "Their requests are not counted. An outage could go unnoticed.",
-        "list each replica's own address under counters.scrape, or use counters.prometheus",
+        "list each replica's own address under scrape, or use prometheus",
         "counted again",
     ),
     TroubleKind.COUNTERS_UNREADABLE: Wording(

@@ -224,8 +224,6 @@ class Alert(msgspec.Struct, kw_only=True):
     returns: Returns | None = None
     """Set for an outage that came back soon after it was resolved. It counts each such new failure, or *return*."""
     has_fired: bool = False
-    fired_at: Timestamp = NEVER
-    """When it fired, or became a page."""
     ended_at: Timestamp | None = None
     """The time from which the service was up again."""
     end_reason: str = ""
@@ -348,10 +346,9 @@ class Alert(msgspec.Struct, kw_only=True):
         if self.state is AlertState.FIRING:
             self.has_fired = True
 
-    def fire(self, reason: str, at: float) -> None:
+    def fire(self, reason: str) -> None:
         """Move the alert to the firing state, in which it notifies."""
         self.reason = reason
-        self.fired_at = at
         self.signal(Signal.DUE)
 
     def end(self, signal: Signal, up_since: float, reason: str) -> None:

@@ -184,13 +184,20 @@ class CheckDetector:
         """Apply a report of failing requests to a service's alert. Call :meth:`regroup` after the tick's last."""
         monitor = self.monitor(service)
         self._active[service] = monitor
-        for alert in monitor.check_alerts:
-            for failure in extent.total_failures(monitor, alert, self._now()):
-                if failure.has_lasted:
-                    monitor.joint.record_check_down(failure.since + monitor.votes.page_after(at))
         needed = [self.monitor(name) for name in sorted(self._inventory.dependencies_of(service))]
         past = past_outages(monitor, needed, self._triage.times_muted(service, at))
         monitor.follow_traffic(report, lambda failure: any(outage.explains(failure) for outage in past), at)
+        alert = monitor.joint.alert
+        if alert and alert.severity == "page":
+            monitor.joint.follow_worsening(self._told_at(monitor, alert, at), at)
+
+    def _told_at(self, monitor: ServiceMonitor, alert: Alert, at: float) -> float:
+        """Return the time of an alert's latest page, or of the latest news that a check is down everywhere."""
+        status = self._triage.alert(alert.incident_id or "", alert.service)
+        if status is None or not status.is_announced:
+            return at  # its page is yet to come, and will say how things are then
+        down = [failure for failure in extent.total_failures(monitor, alert, self._now()) if failure.has_lasted]
+        return max([status.changed_at, *(failure.since + monitor.votes.page_after(at) for failure in down)])
 
     def totally_down(self, service: str) -> list[Span]:
         """Return the latest time in which all of a service's checks were down everywhere, if there was one."""

@@ -42,8 +42,6 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     ends: list[_End] = []
     checks_up_since: Timestamp = NEVER
     """The latest recovery of a member."""
-    checks_worse_at: Timestamp = NEVER
-    """When a check that is down everywhere last called for a page. Traffic that only confirms this is no news."""
     last_count: Span | None = None
     """The time that the latest count with a failure covers, among the failures that keep the alert open."""
     traffic_until: Timestamp = NEVER
@@ -69,7 +67,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     # --- A tick of the traffic ---
 
-    def apply(self, alert: Alert, report: TrafficReport, now: float) -> None:
+    def apply(self, alert: Alert, report: TrafficReport) -> None:
         """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
         for failure in report.failures:
             self._set_end(failure.source, failure.part, failure.end_reason)
@@ -78,10 +76,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]
         if paging := [failure for failure in due if failure.severity == "page"]:
             is_severe = any(failure.share >= SEVERE_SHARE for failure in paging)
-            _page(alert, "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk", now)
+            _page(alert, "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk")
         elif due and not alert.has_fired:
             is_lone_client = report.description.lone_client is not None
-            alert.fire("one_customer_alone" if is_lone_client else "evidence_without_materiality", now)
+            alert.fire("one_customer_alone" if is_lone_client else "evidence_without_materiality")
 
         current = [failure for failure in self._failing(alert) if failure.has_failed_in_tick]
         # During a recovery, the description stays that of the failure.
@@ -93,10 +91,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if current:
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
-        if alert.severity == "page":
-            self.worsening = self.worsening or TrafficWorsening(told_at=alert.fired_at or alert.started_at)
-            self.worsening.told_at = max(self.worsening.told_at, self.checks_worse_at)
-            self.worsening.follow(self.failures, now)
+    def follow_worsening(self, told_at: float, now: float) -> None:
+        """Compare a page's traffic with how it was at ``told_at``, when people last had news of the service."""
+        self.worsening = self.worsening or TrafficWorsening()
+        self.worsening.follow(self.failures, told_at, now)
 
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
         signs = [source.name for source in report.description.sources]
@@ -122,10 +120,6 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     # --- The members ---
 
-    def record_check_down(self, due_at: float) -> None:
-        """Note the time at which a check had been down everywhere for long enough to page."""
-        self.checks_worse_at = max(self.checks_worse_at, due_at)
-
     def record_member_end(self, member: Alert) -> None:
         """Note that an alert of the checks has ended."""
         if member.has_fired and member.end_reason in RECOVERY_REASONS:
@@ -138,7 +132,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         for member in fired:
             self.checks_up_since = max(self.checks_up_since, member.recovered_at or NEVER)
             if member.severity == "page":
-                _page(alert, member.reason, now)
+                _page(alert, member.reason)
         self._record_failing(alert, fired)
         self._show_checks(alert, fired)
         if alert.is_failing:
@@ -238,12 +232,12 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.last_count = None
 
 
-def _page(alert: Alert, reason: str, now: float) -> None:
+def _page(alert: Alert, reason: str) -> None:
     """Make the alert a page, if it is not one yet."""
     alert.kind = "outage"
     if alert.severity != "page" or not alert.has_fired:
         alert.severity = "page"
-        alert.fire(reason, now)
+        alert.fire(reason)
 
 
 def _scope_of(alert: Alert, traffic: FailingTraffic) -> dict[str, str]:

@@ -226,7 +226,7 @@ class ServiceMonitor:
         if joint.alert is None:
             self._open_joint([each for each in joint.failures if each.has_failed_in_tick], is_past)
         if joint.alert:
-            joint.apply(joint.alert, report, now)
+            joint.apply(joint.alert, report)
             self._follow_joint(now)
 
     def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:

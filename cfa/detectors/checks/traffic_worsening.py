@@ -35,21 +35,22 @@ class _Known(msgspec.Struct):
     news_at: Timestamp = NEVER
     """When it made the alert worse, if it did."""
     number: int = 0
-    """The how-manieth worsening of the alert that was."""
+    """Its number among the alert's worsenings."""
 
 
 class TrafficWorsening(msgspec.Struct):
     """What the reader of an alert's messages knows of its traffic."""
 
     told_at: Timestamp = NEVER
-    """The time of the alert's first page, or of its latest worsening."""
+    """The time of the alert's latest page, or of its latest worsening."""
     known: dict[str, _Known] = {}
     count: int = 0
     further_part_at: Timestamp = NEVER
     followed_at: Timestamp = NEVER
 
-    def follow(self, failures: Sequence[TrafficFailure], now: float) -> None:
+    def follow(self, failures: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Compare a tick's failures with what is known."""
+        self.told_at = max(self.told_at, told_at)
         self.followed_at = now
         self.known = {part: each for part, each in self.known.items() if now - each.reached_at < FORGET_SECONDS}
         # The whole comes first. If it has got worse, its parts are no further news.
@@ -60,7 +61,8 @@ class TrafficWorsening(msgspec.Struct):
     def _follow(self, failure: TrafficFailure, now: float) -> None:
         known = self.known.setdefault(failure.part, _Known(0.0, now))
         if self._is_catching_up(failure):
-            known.share = max(known.share, failure.share, failure.held_share)
+            # After the first sight, ``share`` may include a rise that has come since the page.
+            known.share = max(known.share or failure.share, failure.held_share)
         elif self._is_news(failure, known.share, now):
             self.count += 1
             self.told_at = now

@@ -245,7 +245,7 @@ class ServiceVotes:
 
     def fire(self, alert: Alert, reason: str) -> None:
         """Make an alert notify."""
-        alert.fire(reason, self.environment.attendance.reported_at)
+        alert.fire(reason)
         self.update_scope(alert)
 
     # --- Forgetting ---

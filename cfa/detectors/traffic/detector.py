@@ -79,6 +79,9 @@ class TrafficDetector:
         source = _SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):
             return
+        # A large service's latencies are a query of their own, which says nothing about its counts.
+        if target.target.endswith("/durations"):
+            return
         self._traffic(service).source(source).record_scrape(at, is_read=target.up)
         if target.up:
             self._checks.recorder.record_traffic(service, float(int(at)), float(int(at) + 1))

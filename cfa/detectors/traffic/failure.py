@@ -96,6 +96,11 @@ class PartFailure(msgspec.Struct, kw_only=True):
         half = max(1, (len(ticks) - 1) // 2)
         return min(total(ticks[:half]).sure_share, total(ticks[-half:]).sure_share, self.latest.sure_share)
 
+    @property
+    def held_since(self) -> float:
+        """The time since which ``held_share`` may have failed. The count before those ticks may show it in part."""
+        return self._latest_ticks()[0].since - self.sample_seconds
+
     def judge(self, wait_seconds: float, allowed: float) -> None:
         """Raise the severity, if the failure has lasted for long enough."""
         lasted_seconds = self.earlier_seconds + self.seconds

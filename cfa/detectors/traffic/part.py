@@ -5,13 +5,14 @@ from typing import NamedTuple
 import msgspec
 import numpy as np
 
-from cfa.detectors.checks.history import DOWNTIME_WINDOW_SECONDS
 from cfa.detectors.counters.alert import change_point
 from cfa.detectors.counters.evidence import SequentialTest, log_threshold
 from cfa.detectors.traffic.failure import MISSING_TO_END, QUIET_SECONDS, PartFailure
 from cfa.detectors.traffic.tally import Tally, total
 from fivenines_core.wire.marks import NEVER, Timestamp
 
+ADD_UP_SECONDS = 120.0
+"""Failures that are too short to report add up if they are at most this far apart."""
 KEPT_TALLIES = 32
 MIN_FAILURES_FOR_SHARE = 5
 
@@ -65,7 +66,7 @@ class PartTraffic(msgspec.Struct, array_like=True):
         if self.failure is None:
             return
         was_reported = self.failure.severity != "watch"
-        self.unreported_seconds = 0.0 if was_reported else self.failure.seconds
+        self.unreported_seconds = 0.0 if was_reported else self.failure.earlier_seconds + self.failure.seconds
         self.history = [self.failure.quiet] if self.failure.quiet.requests else []
         self.test = SequentialTest()
         self.failure = None
@@ -88,7 +89,7 @@ class PartTraffic(msgspec.Struct, array_like=True):
 
     def _new_failure(self, allowed: float, now: float) -> PartFailure:
         first = _first_tick(self.history, allowed)
-        follows_closely = now - self.failed_at <= DOWNTIME_WINDOW_SECONDS
+        follows_closely = now - self.failed_at <= ADD_UP_SECONDS
         failure = PartFailure(
             found_at=now,
             worked_at=total(self.history[:first]).until,

@@ -6,7 +6,7 @@ import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
-from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
 from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
 from cfa.detectors.traffic.failure import PartFailure
@@ -96,7 +96,7 @@ class ServiceTraffic(msgspec.Struct):
             worked_at=failure.worked_at,
             share=failure.latest.share,
             held_share=failure.held_share,
-            held_since=failure.latest.since - TICK_SECONDS - failure.sample_seconds,
+            held_since=failure.held_since,
             is_new=failure.found_at == now,
             has_failed_in_tick=self.sources[source].parts[part].failed_at == now,
             is_failing=failure.is_failing,
