@@ -64,7 +64,7 @@ class SummaryBuilder:
         self._region, self._book = evaluator.config.region, book
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
         board = ServiceBoard(evaluator, catalogue, harmful, at, book)
-        numbers = board.find(names=self._published)
+        numbers = board.find(names=self._published) if names else list(filter(board.is_configured, board.order))
         self.rows = {row.name: row for row in map(board.row, numbers[:MAX_SERVICES])}
         """The published services that the alarm engine knows, by name."""
         self._timelines = {name: book.timeline(name) for name in self.rows}
@@ -225,7 +225,8 @@ class SummaryBuilder:
         state = _STATES[row.state]
         if state not in ("disrupted", "degraded"):
             return state
-        if row.source == "canaries" and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
+        rests_on_probes = row.source == "canaries" and not any(each.is_open and each.is_of_traffic for each in impacts)
+        if rests_on_probes and self._at - (self._evaluator.canary_at or 0.0) > BLIND_SECONDS:
             return "no_data"
         if any(impact.is_ongoing for impact in impacts):
             return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
