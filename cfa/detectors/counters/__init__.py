@@ -11,7 +11,7 @@ A *row* is a position in the arrays. Each subject has two rows, one for reads an
 *sides*. The row number is ``2·subject + side``, so subject 3 has its reads in row 6 and its writes in row 7.
 
 A *part* is a tenant or route of a configured service, such as ``api/acme``. Parts are counted here like tables, but
-their failures are judged by ``cfa.detectors.traffic``. The tables of a ``dynamodb:`` service are no parts.
+their failures are judged by :mod:`cfa.detectors.traffic`. The tables of a ``dynamodb:`` service are no parts.
 
 A *roll-up* is a row that sums a group of tables, the parts of one service, or all tables (the "service-wide" roll-up).
 

@@ -166,7 +166,8 @@ class CounterAlert:
         parts = self.rows[counter_set.is_part[self.rows]]
         bad = tick.bad[parts]
         requests = bad if tick.good is None else bad + tick.good[parts]
-        return bool(np.any((bad >= MIN_CONFIRMING_FAILURES) & (bad >= requests * self.failure_ratio / 2)))
+        is_more_than_chance = bad >= np.clip(requests, 1, MIN_CONFIRMING_FAILURES)
+        return bool(np.any(is_more_than_chance & (bad >= requests * self.failure_ratio / 2)))
 
     def _record_failure_time(self, at: float) -> None:
         if at - self.failed_at > QUIET_SECONDS[0]:

@@ -81,9 +81,12 @@ class InheritedIncidents(AlertTracker):
         return max(incidents, key=lambda incident: SEVERITY_ORDER.index(incident.severity), default=None)
 
     def has_reported(self, alert: CounterAlert, severity: Severity, counter_set: CounterSet) -> bool:
-        """Return whether incidents of at least this severity stand for all that a new alert is about."""
+        """Return whether incidents of at least this severity stand for a new alert."""
         incidents = (self.standing_for(table, counter_set) for table in counter_set.names_of(alert.rows))
-        return all(incident is not None and incident.severity in (severity, "page") for incident in incidents)
+        are_reported = [incident is not None and incident.severity in (severity, "page") for incident in incidents]
+        # A new alert about parts is about one service's slowness, which has one incident for all of them.
+        is_of_one_service = counter_set.is_part[alert.rows].all()
+        return any(are_reported) if is_of_one_service else all(are_reported)
 
     def explaining_ids(self, incident: Incident) -> list[str]:
         """Return the incidents that held one back at the upgrade. They do so for good: its services alert by themselves."""

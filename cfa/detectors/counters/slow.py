@@ -3,7 +3,7 @@
 Slowness has its own objective and incidents, and does not affect availability. The latencies come from canaries, and
 from customers and servers that report request durations.
 
-A service gets one ticket (:mod:`cfa.detectors.counters.slow_tickets`). Slow tables are grouped, and page, like failing
+A service gets one incident (:mod:`cfa.detectors.counters.slow_services`). Slow tables are grouped, and page, like failing
 ones.
 """
 
@@ -25,7 +25,7 @@ from cfa.detectors.counters.request_failures import (
     StoredCounters,
 )
 from cfa.detectors.counters.slow_places import PlaceCounts, SlowPlaces
-from cfa.detectors.counters.slow_tickets import SlowTickets
+from cfa.detectors.counters.slow_services import SlowServices
 from cfa.detectors.counters.tracker import StoredAlerts
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
@@ -69,7 +69,7 @@ class SlowSpell(msgspec.Struct):
 
 class _StoredState(StoredCounters):
     spells: list[SlowSpell]
-    tickets: StoredAlerts
+    services: StoredAlerts
     places: list[PlaceCounts]
 
 
@@ -96,7 +96,7 @@ class SlowResponseDetector(RequestFailureDetector):
         self._slow = slow
         self._spells: dict[tuple[str, str], SlowSpell] = {}
         self._places = SlowPlaces()
-        self._trackers["tickets"] = SlowTickets(self._places, self._alert_context, self._is_already_reported)
+        self._trackers["services"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
 
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""

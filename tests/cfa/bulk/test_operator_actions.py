@@ -123,7 +123,7 @@ async def test_a_table_that_keeps_failing_after_a_manual_resolve_opens_a_new_inc
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Earlier counts no longer apply, so the failure must last long enough again."""
-    monkeypatch.setattr("cfa.detectors.counters.incidents.SUSTAINED_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.detectors.counters.tracker.SUSTAINED_SECONDS", 10.0)
     found = await run_script(tmp_path, (14, "resolve", {"text": "rolled back"}))
     newest, first = found["incidents"]
     assert (first["closed_reason"], lines(first)[-1]) == ("resolved_by_hand", ("closed", "resolved_by_hand", "ann"))

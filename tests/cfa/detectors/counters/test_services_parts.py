@@ -34,7 +34,12 @@ CONFIG = CfaConfig.model_validate(
 RATES = {"api/acme": 500, "api/birch": 200, "api/cedar": 100, "api/dogwood": 100, "api/elm": 5}
 RATES |= {"shop/cart": 50, "db/orders": 50, "sessions": 50}
 """The requests that each reporter counts in ten seconds."""
-REPORTERS = [(Vantage.SERVER, "az1", "v1"), (Vantage.SERVER, "az2", "v2"), (Vantage.CUSTOMER, "", None)]
+REPORTERS = [
+    (Vantage.SERVER, "az1", "v1"),
+    (Vantage.SERVER, "az2", "v2"),
+    (Vantage.CUSTOMER, "", None),
+    (Vantage.CANARY, "local", None),
+]
 Selection = Callable[[Series], bool]
 
 
@@ -47,7 +52,7 @@ def all_of_api(series: Series) -> bool:
 
 
 class Region:
-    """Two servers and a client, and an evaluator that is restarted before each period."""
+    """Two servers, a client and a canary, and an evaluator that is restarted before each period."""
 
     def __init__(self) -> None:
         self.evaluator = Evaluator(CONFIG)
@@ -63,7 +68,8 @@ class Region:
             for vantage, zone, version in REPORTERS:
                 reporter = {"vantage": vantage, "host": f"host-{zone}", "zone": zone}
                 readings = []
-                for table, rate in RATES.items():
+                rates = {"api": 5} if vantage is Vantage.CANARY else RATES
+                for table, rate in rates.items():
                     operation = OperationClass.WRITE if table in ("db/orders", "sessions") else OperationClass.CHECK
                     series = Series(**reporter, operation=operation, table=table, software_version=version)
                     latency = [0] * 13
@@ -117,6 +123,17 @@ def test_all_slow_parts_and_sources_share_one_ticket_until_the_last_is_fast() ->
     assert region.play(90, slow=lambda series: series.table == "api/elm" and series.vantage is Vantage.CUSTOMER) == []
     (closed,) = region.play(60)
     assert closed.incident.duration_seconds == 180
+
+
+def test_slow_checks_page() -> None:
+    assert paged_scopes(Region().play(60, slow=lambda series: series.table == "api")) == [{"service": "api"}]
+
+
+def test_slow_checks_turn_the_ticket_of_slow_traffic_into_a_page() -> None:
+    region = Region()
+    (ticket,) = region.play(300, slow=lambda series: all_of_api(series) and series.zone == "az2")
+    events = region.play(60, slow=lambda series: series.table == "api" or (all_of_api(series) and series.zone == "az2"))
+    assert [event.incident.id for event in events if event.event == "paged"] == [ticket.incident.id]
 
 
 def test_the_mute_of_one_slow_service_does_not_hide_another() -> None:

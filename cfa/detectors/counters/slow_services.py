@@ -1,7 +1,9 @@
-"""Keep one ticket for each service whose responses are slow, whichever parts and sources show it (pure).
+"""Keep one incident for each service whose responses are slow, whichever parts and sources show it (pure).
 
-Each service is judged by its own counts alone. The ticket's scope is as narrow as the slowness: it may name one part, a
-zone and a version. Once the ticket is open its scope only widens, so that a mute of one part or zone hides no other.
+Each service is judged by its own counts alone. Its incident is a ticket, unless its checks alone are slow enough to page.
+
+The scope is as narrow as the slowness: it may name one part, a zone and a version. Once the incident is open, its scope
+only widens, so that a mute of one part or zone hides no other.
 """
 
 from collections.abc import Callable
@@ -12,15 +14,16 @@ from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.policy import QUIET_SECONDS, SUSTAINED_SECONDS
 from cfa.detectors.counters.slow_places import SlowPlaces
-from cfa.detectors.counters.tracker import AlertTracker
+from cfa.detectors.counters.tracker import AlertTracker, severity_of
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.incident import Severity
 
 
-class SlowTickets(AlertTracker):
+class SlowServices(AlertTracker):
     """The alerts about slow services. An alert's rows may be of both vantages."""
 
     def __init__(
@@ -55,7 +58,7 @@ class SlowTickets(AlertTracker):
     def _scope_of(self, alert: CounterAlert, counter_set: CounterSet) -> dict[str, str]:
         service = _service_of(alert)
         first, *others = set(counter_set.names_of(alert.rows))
-        is_one_part = not others and part_of(first)  # checks are counted under a name without a part
+        is_one_part = not others and not _is_of_checks(first)
         scope = {"table": first} if is_one_part else {"service": service}
         places = self._places.scope_of(service, counter_set.tables.allowed(alert.rows))
         if alert.incident is None:
@@ -72,8 +75,24 @@ class SlowTickets(AlertTracker):
         return same[-1] if same else None
 
     def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
-        _, reason = super()._severity(alert, counter_set)
+        severity, reason = super()._severity(alert, counter_set)
+        check_rows = alert.rows[[_is_of_checks(name) for name in counter_set.names_of(alert.rows)]]
+        if len(check_rows) == len(alert.rows):
+            return severity, reason
+        if len(check_rows) and alert.calm_since is None:
+            # Thousands of real requests must neither dilute the few probes nor page in their name.
+            now = float(counter_set.at or alert.since)
+            checks = CounterAlert(vantage=alert.vantage, kind=alert.kind, scope=alert.scope, rows=check_rows, since=now)
+            checks.recount(counter_set, after=alert.since)
+            were_just_slow = now - checks.failed_at <= QUIET_SECONDS[0]
+            if were_just_slow and checks.failing_seconds >= SUSTAINED_SECONDS:
+                return severity_of(checks, counter_set)
         return "ticket", reason
+
+
+def _is_of_checks(name: str) -> bool:
+    """Return whether a name is one such as ``api/``, under which a service's checks are counted."""
+    return not part_of(name)
 
 
 def _service_of(alert: CounterAlert) -> str:
