@@ -9,6 +9,7 @@ all gates, ten seconds by ten seconds, from five minutes before until nothing is
 
 from dataclasses import dataclass, field
 from math import log
+from typing import ClassVar
 
 import numpy as np
 
@@ -31,8 +32,6 @@ SERIES = [
 ]
 RATES = np.full(2 * TABLES, 4)
 """Requests a second of each series: so few that a fail-over is just enough evidence, and a failure or two by chance soon after it a large share."""
-JUDGED = np.concatenate([RATES, [RATES[0::2].sum(), RATES[1::2].sum()]])
-"""Those of each row that is judged: the tables' reads and writes, then those of all tables together."""
 
 WEEK = 7 * 86_400
 FAIL_OVER_SECONDS = (3.0, 5.0)
@@ -48,6 +47,9 @@ class Stack:
 
     :meth:`live` counts ``tickets`` and ``pages`` and keeps what was ``told``.
     """
+
+    SUMS: ClassVar[int] = 2
+    """The sums that are judged beside the series: all reads, and all writes."""
 
     rng: np.random.Generator
     weeks: int = 52
@@ -90,21 +92,22 @@ class Stack:
 
     def suspicious(self) -> list[int]:
         """Ticks in which a row's evidence may be enough, be it only together with all others."""
-        sides, sums = np.unique(self.tick * 2 + self.row % 2, return_inverse=True)
-        tick = np.concatenate([self.tick, sides // 2])
-        row = np.concatenate([self.row, len(RATES) + sides % 2])
+        judged_rates = np.concatenate([RATES, RATES.reshape(-1, self.SUMS).sum(axis=0)])
+        sides, sums = np.unique(self.tick * self.SUMS + self.row % self.SUMS, return_inverse=True)
+        tick = np.concatenate([self.tick, sides // self.SUMS])
+        row = np.concatenate([self.row, len(RATES) + sides % self.SUMS])
         bad = np.concatenate([self.bad, np.bincount(sums, self.bad).astype(np.int64)])
         # All weeks at once: the k-th failing tick of each row and week.
-        place = tick * TICK_SECONDS // WEEK * len(JUDGED) + row
+        place = tick * TICK_SECONDS // WEEK * len(judged_rates) + row
         order = np.lexsort((tick, place))
         tick, bad, place = tick[order], bad[order], place[order]
-        first = np.searchsorted(place, np.arange(self.weeks * len(JUDGED) + 1))
+        first = np.searchsorted(place, np.arange(self.weeks * len(judged_rates) + 1))
         fleet, detector = _judgement(self.allowed).require_counters().counter_set, BulkSequentialTest()
         detector.level_of(self.allowed)
         detector.reserve(len(first) - 1)
-        rate = np.tile(JUDGED, self.weeks) * TICK_SECONDS
+        rate = np.tile(judged_rates, self.weeks) * TICK_SECONDS
         enough = log_threshold(rate / TICK_SECONDS, fleet.total_rows, fleet.false_pages)
-        told = np.repeat(np.arange(self.weeks) * (WEEK // TICK_SECONDS), len(JUDGED)) - 86_400 // TICK_SECONDS
+        told = np.repeat(np.arange(self.weeks) * (WEEK // TICK_SECONDS), len(judged_rates)) - 86_400 // TICK_SECONDS
         found: set[int] = set()
         for k in range(int(np.diff(first).max())):
             rows = np.flatnonzero(np.diff(first) > k)
@@ -123,18 +126,26 @@ class Stack:
         judgement = _judgement(self.allowed)
         counters = judgement.require_counters()
         while tick <= suspicious or counters.alerts.open:
-            here, later = np.searchsorted(self.tick, [tick, tick + 1])
-            ahead = int(self.tick[later]) - tick if later < len(self.tick) else CALM_TICKS
-            ticks = 1 if later > here or counters.alerts.open else min(CALM_TICKS, ahead)
+            ticks, failed = self._next_step(tick, is_calm=not counters.alerts.open)
             tick += ticks
             at = BEGIN + tick * TICK_SECONDS
-            failed = dict(zip(self.row[here:later].tolist(), self.bad[here:later].tolist(), strict=True))
-            counters.ingest(_entry(at - 1, ticks, failed))
-            events = judgement.triage.process_events(counters.evaluate(at)) + judgement.triage.review_all(at)
-            self.tickets += sum(event.event == "opened" for event in events)
-            self.pages += sum(event.event == "paged" for event in events)
-            self.told += events
+            counters.ingest(counted_entry(SERIES, at - 1, ticks, failed))
+            self._record(judgement.triage.process_events(counters.evaluate(at)) + judgement.triage.review_all(at))
         return tick
+
+    def _next_step(self, tick: int, *, is_calm: bool) -> tuple[int, dict[int, int]]:
+        """Return how many ticks to play at once from ``tick`` on, and their failures by row."""
+        here, later = np.searchsorted(self.tick, [tick, tick + 1])
+        failed = dict(zip(self.row[here:later].tolist(), self.bad[here:later].tolist(), strict=True))
+        if failed or not is_calm:
+            return 1, failed
+        ahead = int(self.tick[later]) - tick if later < len(self.tick) else CALM_TICKS
+        return min(CALM_TICKS, ahead), failed
+
+    def _record(self, events: list[IncidentEvent]) -> None:
+        self.tickets += sum(event.event == "opened" for event in events)
+        self.pages += sum(event.event == "paged" for event in events)
+        self.told += events
 
 
 def _judgement(allowed: float) -> Evaluator:
@@ -149,13 +160,13 @@ def _judgement(allowed: float) -> Evaluator:
     return judgement
 
 
-def _entry(at: int, ticks: int, failed: dict[int, int]) -> FeedEntry:
+def counted_entry(all_series: list[Series], at: int, ticks: int, failed: dict[int, int]) -> FeedEntry:
     """What the router counted in so many ticks."""
     readings = []
-    for row, (series, rate) in enumerate(zip(SERIES, RATES.tolist(), strict=True)):
+    for row, (series, rate) in enumerate(zip(all_series, RATES.tolist(), strict=True)):
         bad = failed.get(row, 0)
         counts = {Outcome.SUCCESS: rate * TICK_SECONDS * ticks - bad, Outcome.SERVER_FAULT: bad}
-        readings.append(Reading(series=series, at=at, counts=counts))
+        readings.append(Reading(series=series, at=at, counts=counts, covered_seconds=ticks * TICK_SECONDS))
     return FeedEntry(
         cursor=1, received_at=float(at), host="router", zone="az1", vantage=Vantage.SERVER, readings=tuple(readings)
     )

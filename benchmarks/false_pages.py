@@ -1,6 +1,7 @@
 """How often a fleet that exactly meets its objective raises a ticket or a page in a year: the one promised number.
 
-Half of it is the canaries', half the counters' (:mod:`benchmarks.counted_year`).
+Half of it is the canaries', half the counters' (:mod:`benchmarks.counted_year`). The same counts are judged twice: as those of tables, and
+as a service's traffic (:mod:`benchmarks.traffic_year`). The worse of the two goes into the total.
 
 Canaries: 10,000 series with the real detector's arrays (:class:`cfa.statistics.evidence.SequentialTest`) and the real gates
 (:func:`cfa.statistics.impact.decide_severity`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
@@ -19,6 +20,7 @@ from numpy.typing import NDArray
 from benchmarks.counted_year import Stack
 from benchmarks.figures import Result
 from benchmarks.probe_streams import Chain, Ints
+from benchmarks.traffic_year import Service
 from cfa.config import CfaConfig
 from cfa.config.policy import RETENTION_SECONDS, SECONDS_PER_YEAR
 from cfa.detectors.store.recovery import successes_needed
@@ -208,33 +210,38 @@ def canaries(series: int, years: float) -> Iterator[Tally]:
             yield tally
 
 
-def counters(years: float) -> Iterator[Tally]:
+def counters(who: str, kind: type[Stack], years: float) -> Iterator[Tally]:
     """A small stack's, by chance and in bursts, fail-overs included."""
     for name, again in (("independent", None), ("bursty", AGAIN)):
         parts = []
         for seed in COUNTED_SEEDS:
-            stack = Stack(np.random.default_rng(seed), weeks=round(52 * years), again=again)
+            stack = kind(np.random.default_rng(seed), weeks=round(52 * years), again=again)
             stack.live()
             parts.append(Tally("", years, int(stack.bad.sum()), stack.tickets, stack.pages))
-        yield summed(f"counters, {name}, 99.990%", parts)
+        yield summed(f"{who}, {name}, 99.990%", parts)
 
 
 def run(series: int = SERIES, years: float = 1.0) -> Result:
     """Tickets and pages of every setting, and the bounds of what is to be expected in a year."""
     found: dict[str, list[Tally]] = {}
-    for who, tallies in (("canaries", canaries(series, years)), ("counters", counters(years))):
+    for who, tallies in (
+        ("canaries", canaries(series, years)),
+        ("counters", counters("counters", Stack, years)),
+        ("traffic", counters("traffic", Service, years)),
+    ):
         found[who] = []
         for tally in tallies:
             print(tally.line(), file=sys.stderr)
             found[who].append(tally)
-    return result(found["canaries"], found["counters"])
+    return result(found["canaries"], found["counters"], found["traffic"])
 
 
-def result(asked: Sequence[Tally], counted: Sequence[Tally]) -> Result:
+def result(asked: Sequence[Tally], counted: Sequence[Tally], traffic: Sequence[Tally]) -> Result:
     """The table and the figures; both halves' bounds hold together with 95 % when each does with 97.5 %."""
-    halves = summed("all canaries", asked), summed("all counters", counted)
-    bound = sum(half.most(0.975) for half in halves)
-    every = [*asked, *counted, *halves]
+    all_canaries = summed("all canaries", asked)
+    all_counts = summed("all counters", counted), summed("all traffic", traffic)
+    bound = all_canaries.most(0.975) + max(tally.most(0.975) for tally in all_counts)
+    every = [*asked, *counted, *traffic, all_canaries, *all_counts]
     figures = {f"{key}: {one.name}": float(getattr(one, key)) for one in every for key in ("years", "tickets", "pages")}
     figures |= {f"pages a year at most: {one.name}": one.most() for one in every}
     head = (

@@ -6,6 +6,7 @@ import pytest
 from benchmarks.counted_year import Stack
 from benchmarks.false_pages import AGAIN, Fleet, upper_bound
 from benchmarks.probe_streams import Chain
+from benchmarks.traffic_year import Service
 from cfa.config.policy import SECONDS_PER_YEAR
 
 
@@ -24,12 +25,13 @@ def test_the_confidence_bound_is_exact() -> None:
 
 
 @pytest.mark.slow
-def test_the_simulated_counters_can_page() -> None:
+@pytest.mark.parametrize("kind", [Stack, Service])
+def test_the_simulated_counters_can_page(kind: type[Stack]) -> None:
     """A week with a failover of each table pages nobody.
 
     With a one-minute outage of one table's writes, it pages once.
     """
-    stack = Stack(np.random.default_rng(1), weeks=1)
+    stack = kind(np.random.default_rng(1), weeks=1)
     stack.live()
     assert stack.pages == 0
     every = np.stack([stack.tick, stack.row, stack.bad])
