@@ -99,7 +99,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     """Return the notification for these steps. ``shown`` is the incident, narrowed to what the destination sees."""
     record = context.record
     if heading.kind == "trigger":
-        steps = _with_followers_paged(steps, shown)
+        steps = _with_followers_paged(steps, shown, context.now)
     announces = tuple(
         service
         for service, step in steps.items()
@@ -141,7 +141,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     )
 
 
-def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
+def _with_followers_paged(steps: Steps, shown: Incident, now: float) -> Steps:
     """Return the steps, with each follower that appears in this page marked as paged.
 
     A *follower* is a service that fails because a service that it needs is down, such as a shop and its database. It
@@ -151,7 +151,7 @@ def _with_followers_paged(steps: Steps, shown: Incident) -> Steps:
     for service, step in steps.items():
         is_in_page = step.kind is not None or service in shown.services
         if step.told and step.told.stage == "named" and is_in_page:
-            steps[service] = step._replace(told=msgspec.structs.replace(step.told, stage="page"))
+            steps[service] = step._replace(told=msgspec.structs.replace(step.told, stage="page", at=now))
     return steps
 
 

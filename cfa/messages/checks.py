@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from cfa.incidents.incident import Incident
+from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.description import (
     Description,
@@ -121,7 +121,7 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
         part.only_traffic or part.healthy_checks or part.healthy_addresses for part in failing
     )
     state = "Failing" if is_partly_up else "Down"
-    if incident.earlier or all(part.returns for part in failing):
+    if all(_has_failed_before(incident, part) for part in failing):
         state += " again"
     down_at = went_down_at(failing)
     if down_at and down_at >= began:
@@ -130,6 +130,11 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     if worsening := _worsening(situation, failing):
         return f"{worsening}{origin}. The first failure was at {situation.time(began)}."
     return f"{state} {since}{origin}."
+
+
+def _has_failed_before(incident: Incident, part: AffectedService) -> bool:
+    # A service may fail for the first time in an incident that another has reopened.
+    return part.returns is not None or any(outages_in(episode, part.service) for episode in incident.earlier)
 
 
 def _worsening(situation: Situation, failing: Sequence[AffectedService]) -> str:

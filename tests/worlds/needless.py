@@ -59,6 +59,9 @@ def not_escalated(truth: Truth, destination: Destination, message: Message) -> l
     world = truth.world
     if not world.team(destination.team) or any(map(destination.serves, world.services)):
         return []
+    # If a team's only destination is broken, somebody else must hear of that. ``broken_destinations`` judges it.
+    if "destination" in message.incident:
+        return []
     first = next(each for each in truth.messages[destination.name] if each.key == message.key)
     is_escalated = any(destination.name in world.escalations(truth.services[name]) for name in first.failing)
     violation = Violation(message.at, "not_escalated", f"{destination.team} owns nothing, but {message}")
