@@ -1,6 +1,6 @@
 """Track one ongoing failure of one or more tables: its start time, request counts and signs of recovery (pure).
 
-:mod:`cfa.detectors.counters.incidents` creates an alert when request counts show a failure. It then updates the alert
+:mod:`cfa.detectors.counters.tracker` creates an alert when request counts show a failure. It then updates the alert
 at each *tick*, the evaluation that runs every ten seconds.
 
 The alert lists what is failing as *rows* of the count arrays. A row is one table's reads or its writes.
