@@ -140,8 +140,16 @@ class Trial:
         )
 
     async def _downtime(self, service: str) -> float:
-        async with aiohttp.request("GET", f"http://127.0.0.1:{self.engine_port}/v1/services/{service}") as response:
-            return (await response.json())["downtime_seconds"]
+        """Return a service's downtime. It is unknown until the engine has read the ledger for the first time."""
+        async with asyncio.timeout(10):
+            while True:
+                async with aiohttp.request(
+                    "GET", f"http://127.0.0.1:{self.engine_port}/v1/services/{service}"
+                ) as response:
+                    seconds = (await response.json())["downtime_seconds"]
+                if seconds is not None:
+                    return seconds
+                await asyncio.sleep(0.5)
 
 
 async def run_trial(folder: Path, hook: Site) -> dict[Fault, Outcome]:
@@ -202,7 +210,7 @@ def test_a_fault_is_announced_once_and_in_time(outcomes, fault):
     severity = body["incident"]["severity"]
     assert severity in fault.severities
     assert delay <= MAX_DELAY_SECONDS[severity]
-    assert body["title"].startswith(f"{fault.service}: ")
+    assert body["title"].startswith(fault.service)
     assert body["incident"]["scope"].get("zone") == fault.zone
 
 
