@@ -30,6 +30,10 @@ MAX_DELAY_SECONDS = {"page": 60, "ticket": 90}
 Body = dict[str, Any]
 
 
+def title_of(body: Body) -> str:
+    return body["commonAnnotations"]["title"]
+
+
 @dataclass(frozen=True)
 class Fault:
     """A fault, with its times in seconds from the start of the trial, and what its message must say."""
@@ -95,7 +99,7 @@ class Outcome:
     @property
     def all_clear_seconds(self) -> list[int]:
         """The length that each all-clear gives."""
-        titles = [body["title"] for _, body in self.messages if body["status"] == "resolved"]
+        titles = [title_of(body) for _, body in self.messages if body["status"] == "resolved"]
         lengths = [re.search(r"after (?:(\d+) min)? ?(?:(\d+) s)?", title) for title in titles]
         return [60 * int(length[1] or 0) + int(length[2] or 0) for length in lengths if length]
 
@@ -135,7 +139,7 @@ class Trial:
             messages=[
                 (at - failing_since, body)
                 for at, body in self.hook.posts[posts_before:]
-                if fault.service in body["title"]
+                if fault.service in title_of(body)
             ],
         )
 
@@ -172,7 +176,7 @@ def table_of(outcomes: dict[Fault, Outcome]) -> str:
     for fault, outcome in outcomes.items():
         lengths = ", ".join(map(str, outcome.all_clear_seconds))
         announced = "; ".join(
-            f"{body['incident']['severity']} at {delay:.0f} s: {body['title']}" for delay, body in outcome.announcements
+            f"{body['incident']['severity']} at {delay:.0f} s: {title_of(body)}" for delay, body in outcome.announcements
         )
         figures = f"{outcome.true_seconds:>8.1f}{outcome.charged_seconds:>11.1f}{fault.seconds:>10}{lengths:>13}"
         lines.append(f"{fault.name:<24}{figures}  {announced}")
@@ -210,7 +214,7 @@ def test_a_fault_is_announced_once_and_in_time(outcomes, fault):
     severity = body["incident"]["severity"]
     assert severity in fault.severities
     assert delay <= MAX_DELAY_SECONDS[severity]
-    assert body["title"].startswith(fault.service)
+    assert title_of(body).startswith(fault.service)
     assert body["incident"]["scope"].get("zone") == fault.zone
 
 
