@@ -310,6 +310,8 @@ collector:
     csm_services: [DynamoDB]
     # Host or host:port that clients connect to → endpoint name.
     endpoints: {}
+    # Service → the hosts at which its clients call it; derived from `services` (docs/guide/traffic.md).
+    service_hosts: {}
     # Prometheus counters accepted through remote write, and the meaning of their labels.
     counters:
       - {metric: fivenines_customer_attempts_total, level: attempt}

@@ -6,11 +6,10 @@ service ``shop`` with the label ``route="/cart"`` are counted under ``shop/cart`
 """
 
 from collections.abc import Mapping
-from functools import lru_cache
 
 from collector.config.scrape import ServiceCounters
 from collector.ingest.shape import TEXT_LENGTH_MAX
-from fivenines_core.model.masking import path_tokens, without_secrets
+from fivenines_core.model.part_name import part_name
 from fivenines_core.wire.traffic import UNSPLIT
 
 PARTS_MAX = 200
@@ -53,12 +52,3 @@ class ServiceComponents:
             return OTHER
         self._known.add(component)
         return component
-
-
-@lru_cache(maxsize=16_384)
-def part_name(value: str) -> str:
-    """Return the name for a value of the ``part`` label. A path loses its tokens and, unless it is ``/``, its slash."""
-    if not value.startswith("/"):
-        return value
-    path = without_secrets(value, anywhere=True) if path_tokens(value) else value
-    return path.removeprefix("/") or path

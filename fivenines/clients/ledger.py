@@ -27,7 +27,7 @@ class LedgerClient:
     """Client for one collector's ledger API."""
 
     def __init__(self, url: str, token_file: Path | None, tls_files: TlsFiles) -> None:
-        self._url, self._token_file, self._tls_files = url, token_file, tls_files
+        self.url, self._token_file, self._tls_files = url, token_file, tls_files
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -57,21 +57,21 @@ class LedgerClient:
         timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS, connect=3.0)
         try:
             async with (
-                http_session(collector_tls(self._tls_files, self._url), timeout=timeout, headers=headers) as session,
-                session.request(method, self._url + path, **options) as response,
+                http_session(collector_tls(self._tls_files, self.url), timeout=timeout, headers=headers) as session,
+                session.request(method, self.url + path, **options) as response,
             ):
                 body = await response.read()
         except aiohttp.ClientSSLError as error:
             raise LedgerRequestFailed(
-                f"TLS to {self._url} failed: {error.__cause__ or error}. "
+                f"TLS to {self.url} failed: {error.__cause__ or error}. "
                 "Check cfa.collector_tls, and that the collector's certificate names this host."
             ) from error
         except (aiohttp.ClientConnectorError, ConnectionRefusedError) as error:
             raise CollectorUnreachable(
-                f"Cannot reach the collector at {self._url}. Start `fivenines collector run`."
+                f"Cannot reach the collector at {self.url}. Start `fivenines collector run`."
             ) from error
         except (aiohttp.ClientError, OSError) as error:
-            raise LedgerRequestFailed(f"{self._url}: {str(error) or 'no answer'}") from error
+            raise LedgerRequestFailed(f"{self.url}: {str(error) or 'no answer'}") from error
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

@@ -15,13 +15,12 @@ from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
-from canary.kinds.http import HttpCheck
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
-from collector.scrape.parts import part_name
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.part_name import part_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
@@ -102,7 +101,7 @@ def _probed_parts(canary: CanaryConfig, services: Collection[str]) -> dict[str, 
     return {
         check.name: part_name(urlsplit(check.url).path or "/")
         for check in canary.checks
-        if isinstance(check, HttpCheck) and (check.service or check.name) in services
+        if check.kind == "http" and (check.service or check.name) in services
     }
 
 

@@ -91,7 +91,7 @@ async def _check_server(
         )
     if duration_problem:
         return CounterCheckResult(name, counters.total, durations, duration_problem)
-    totals = _format_totals([item for counts in server.total(text).values() for item in counts.items()])
+    totals = format_totals([item for counts in server.total(text).values() for item in counts.items()])
     requests = ", ".join(filter(None, (components.description, *totals)))
     return CounterCheckResult(name, counters.total, "; ".join(filter(None, (requests, durations))))
 
@@ -135,7 +135,7 @@ def _suggest_counters(counters: ServiceCounters, text: str) -> str:
     return f"; did you mean {' or '.join(similar_names)}?" if similar_names else ""
 
 
-def _format_totals(outcome_counts: list[tuple[Outcome, int]]) -> tuple[str, str]:
+def format_totals(outcome_counts: list[tuple[Outcome, int]]) -> tuple[str, str]:
     """Return the totals as text, such as ``12,000 requests`` and ``14 of them bad``."""
     bad = sum(count for outcome, count in outcome_counts if outcome.is_bad)
     return f"{sum(count for _, count in outcome_counts):,} requests", f"{bad:,} of them bad"

@@ -11,6 +11,7 @@ import msgspec
 
 from fivenines.commands.checking import check_results
 from fivenines.commands.checking.check_api_keys import ApiKeyResult, check_api_keys
+from fivenines.commands.checking.check_client_hosts import check_client_hosts
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.checking.check_results import FAILS, OK
@@ -105,6 +106,7 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
         check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
         check_api_keys(config.cfa),
     )
+    counters += await check_client_hosts(config)
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
     return PreflightResults(
         checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations), api_keys

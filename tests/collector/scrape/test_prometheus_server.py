@@ -244,3 +244,37 @@ def test_a_histogram_without_classic_buckets_is_reported_while_requests_count() 
     assert not ledger.read(response(series({115: 2}), bucket("1", {115: 2}), bucket("+Inf", {115: 2}))).warning
     assert ledger.counts == {"shop/a": {"success": 1}}
     assert "native histogram" in through_prometheus(total="shop_seconds_count").read(response()).detail
+
+
+def test_counts_are_dated_by_their_samples() -> None:
+    ledger = through_prometheus()
+    ledger.read(response(series({950: 10})))
+    result = ledger.read(response(series({950: 10, 965: 12, 995: 15}), series({995: 4}, code="500")))
+    assert [(each.at, each.covered_seconds, each.counts) for each in result.readings] == [
+        (965, 15, {"success": 2}),
+        (995, 30, {"success": 3, "server_fault": 4}),
+    ]
+
+
+@pytest.mark.parametrize("clock", [400, 5000])
+def test_a_wrong_clock_of_prometheus_does_not_misdate_failures(clock: int) -> None:
+    ledger = through_prometheus()
+    ledger.read(response(series({clock: 1}, code="500")))
+    (reading,) = ledger.read(response(series({clock: 1, clock + 15: 9}, code="500"))).readings
+    assert (reading.at, reading.covered_seconds) == (ledger.at, 15)
+
+
+def test_servers_get_the_zone_in_their_labels() -> None:
+    ledger = through_prometheus()
+    ledger.read(response(series({980: 1})))
+    samples = {980: 1, 995: 2}
+    result = ledger.read(response(series(samples), series(samples, instance="b:1", zone="az2")))
+    assert [each.series.zone for each in result.readings] == [TARGET.zone, "az2"]
+
+
+def test_clients_are_told_apart_by_instance_and_beyond_the_limit_by_job() -> None:
+    ledger = through_prometheus(counted_by="clients")
+    ledger.read(response(series({980: 1})))
+    result = ledger.read(response(*(series({980: 1, 995: 2}, job="web", instance=str(n)) for n in range(25))))
+    by_client = {each.series.host: each.counts["success"] for each in result.readings}
+    assert by_client == {f"web/{n}": 1 for n in range(20)} | {"web": 5}

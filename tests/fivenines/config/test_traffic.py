@@ -4,6 +4,7 @@ import pytest
 
 from fivenines.config import ConfigError, parse
 from fivenines.config.inventory import with_alert_settings
+from fivenines.config.successors import as_saved, rename_hints
 
 SERVICES = """
 services:
@@ -58,3 +59,14 @@ def test_one_prometheus_can_serve_both_sources():
 def test_a_mistake_is_explained(setting, message):
     with pytest.raises(ConfigError, match=message):
         parse(f"services:\n  api:\n    url: https://api.example/\n    {setting}\n", "fivenines.yaml")
+
+
+def test_two_services_cannot_have_the_same_host():
+    with pytest.raises(ConfigError, match=r"search\.example is also a host of find"):
+        parse(SERVICES + "  find: {clients: {hosts: search.example}}\n", "fivenines.yaml")
+
+
+def test_a_renamed_service_is_recognised_by_its_hosts():
+    before = parse(SERVICES, "fivenines.yaml")
+    (hint,) = rename_hints(parse(SERVICES.replace("search:", "find:"), "fivenines.yaml"), as_saved(before))
+    assert "add 'was: search'" in hint

@@ -1,0 +1,70 @@
+"""Each count says for which time it stands."""
+
+import json
+import time
+from dataclasses import replace
+
+import pytest
+
+from collector.config.customers import CustomersConfig
+from collector.customers.remote_write import CounterMapper, RemoteSample
+from collector.customers.streams import SECOND_NS, StreamPoint, StreamTracker, digest_of
+from collector.ingest.submission import LastPoint
+from fivenines_core.wire.codec import Batch, decode_batch, encode_batch
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
+from tests.collector.scrape.service_ledger import Ledger
+
+
+def batch_covering(seconds):
+    series = Series(vantage=Vantage.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, table="api/requests")
+    reading = Reading(series=series, at=int(time.time()), counts={Outcome.SUCCESS: 1}, covered_seconds=seconds)
+    return Batch(host="web", zone="", boot="one", sequence=1, sent_at=reading.at, readings=(reading,))
+
+
+def test_a_single_second_is_not_sent_because_an_older_collector_would_refuse_it():
+    assert b"covered_seconds" not in encode_batch(batch_covering(1))
+    assert decode_batch(encode_batch(batch_covering(15))).readings[0].covered_seconds == 15
+
+
+@pytest.mark.parametrize("seconds", [0, 1.5, 86_401])
+async def test_an_impossible_time_is_refused(client, seconds):
+    status, body = await client.post(batch_covering(seconds))
+    assert status == 400
+    assert "covered_seconds" in json.dumps(body)
+
+
+def test_a_page_covers_the_time_since_its_replicas_last_stored_page():
+    ledger = Ledger(part=None)
+
+    def covered(started_at, count, **options):
+        page = f'process_start_time_seconds {started_at}\nshop_requests_total{{code="200"}} {count}\n'
+        return [reading.covered_seconds for reading in ledger.read(page, **options).readings]
+
+    assert covered(100, 10) == covered(200, 10) == []
+    assert covered(100, 11) == [4]
+    assert covered(100, 12, is_written=False) == [2]
+    assert covered(100, 13) == [4]
+    ledger.at += 60  # missed scrapes
+    assert covered(200, 50) == [68]
+    ledger.at += 60
+    assert covered(ledger.at - 5, 3) == [7]  # a restart
+
+
+def test_remote_write_dates_a_new_series_by_the_samples_of_the_others():
+    mapper, tracker = CounterMapper(CustomersConfig()), StreamTracker(10, born_ns=0)
+    covered = []
+    for outcome, at in (("200", 1000), ("200", 1200), ("200", 1215), ("200", 1230), ("500", 1215)):
+        labels = {"__name__": "fivenines_customer_attempts_total", "job": "web", "outcome": outcome}
+        point = mapper.to_stream_point(labels, RemoteSample(at * 1000, at))
+        covered.append(tracker.covered_seconds(point))
+        tracker.apply(point)
+    assert covered[1:] == [200, 15, 15, 15]
+
+
+def test_after_a_restart_failures_are_not_spread_over_the_time_in_which_their_counter_stood_still():
+    known = [LastPoint(digest_of(name), at * SECOND_NS, 0, (1,)) for name, at in (("bad", 1000), ("good", 4000))]
+    tracker = StreamTracker(10, born_ns=4005 * SECOND_NS, known=known)
+    point = StreamPoint(stream="good", source="web", at_ns=4010 * SECOND_NS, values=(9,))
+    assert tracker.covered_seconds(point) == 10
+    assert tracker.covered_seconds(replace(point, stream="bad")) == 70
