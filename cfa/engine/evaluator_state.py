@@ -46,6 +46,7 @@ from fivenines_core.wire.marks import NEVER
 if TYPE_CHECKING:
     from cfa.detectors.counters.request_failures import RequestFailureDetector
     from cfa.detectors.store.table_probes import TableProbeDetector
+    from cfa.detectors.traffic.detector import TrafficDetector
 
 
 class Detector(Protocol):
@@ -105,6 +106,7 @@ class EvaluatorState:
             expand_scope=self.scopes.expand,
             explaining_ids=self._explaining_ids,
             is_failing=self.is_failing,
+            fails_only_in_traffic=self._fails_only_in_traffic,
             is_watched=self._is_watched,
             total_failures=self._total_failures,
             widely_failing_since=self._widely_failing_since,
@@ -118,13 +120,17 @@ class EvaluatorState:
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
         self.rules = RuleDetector(config, self.faults)
+        self.traffic: TrafficDetector | None = None
+        """It judges the real requests of services, and reports to their alerts in ``checks``."""
         self.tables: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: RequestFailureDetector | None = None
         if slow := config.objectives.slow:
             from cfa.detectors.counters.slow import SlowResponseDetector  # noqa: PLC0415
 
-            self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage)
+            self.slow = SlowResponseDetector(
+                config.region, slow, config.false_pages_each, self.triage, config.inventory
+            )
         self.at = NEVER
         self.feed_at = NEVER
         self.canary_at: float | None = None
@@ -154,6 +160,17 @@ class EvaluatorState:
         """Those of ``counters`` and ``slow`` that exist."""
         return [detector for detector in (self.counters, self.slow) if detector is not None]
 
+    def require_traffic(self) -> "TrafficDetector":
+        """Return ``traffic``, which is created if need be."""
+        if self.traffic is None:
+            from cfa.detectors.traffic.detector import TrafficDetector  # noqa: PLC0415
+
+            self.traffic = TrafficDetector(self.config, self.checks, self._paged_before_upgrade)
+        return self.traffic
+
+    def _paged_before_upgrade(self, table: str) -> Incident | None:
+        return self.counters.paged_before_upgrade(table) if self.counters else None
+
     def require_tables(self) -> "TableProbeDetector":
         """Return ``tables``, which is created if need be."""
         if self.tables is None:
@@ -177,7 +194,7 @@ class EvaluatorState:
 
             config = self.config
             settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
-            self.counters = RequestFailureDetector(settings, self.triage, self.probed_tables)
+            self.counters = RequestFailureDetector(settings, self.triage, config.inventory, self.probed_tables)
         return self.counters
 
     @property
@@ -248,13 +265,16 @@ class EvaluatorState:
             return self.checks.is_failing(incident, service, since)
         # Any other incident counts as failing while it is open. The exception is an incident about counters, which
         # stays open for long after its last failure, and is called quiet during that time.
-        return not any(detector.alerts.is_quiet(incident) for detector in self.counter_detectors)
+        return not any(detector.is_quiet(incident) for detector in self.counter_detectors)
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether the results behind the alert for ``service`` are recent enough to say anything at ``at``."""
         if incident.source is Source.CHECKS:
             return self.checks.is_watched(incident, service, at)
         return True
+
+    def _fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
+        return self.checks.fails_only_in_traffic(incident, service)
 
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         return self.checks.total_failures(incident, service)
