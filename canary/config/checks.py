@@ -107,6 +107,11 @@ class Check(LocationChoice):
         return self.name
 
     @property
+    def url_path(self) -> str | None:
+        """The path that each probe requests, or None unless the check is a single HTTP request."""
+        return None
+
+    @property
     def target(self) -> str:
         """The probed target, without secrets, for the terminal."""
         return self.request_summary

@@ -28,6 +28,11 @@ class HttpCheck(HttpRequest, AddressedCheck, Kind):
         None, description="The response header that holds the service's software version."
     )
 
+    @property
+    def url_path(self) -> str:
+        """The path of the URL."""
+        return urlsplit(self.url).path or "/"
+
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
         """Expand the method's key, ``status``, ``json`` and ``expect``."""

@@ -11,7 +11,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
-from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
@@ -99,9 +98,9 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
 def _probed_parts(canary: CanaryConfig, services: Collection[str]) -> dict[str, str]:
     """Return, for each HTTP check of these services, the name that its path has as a part."""
     return {
-        check.name: part_name(urlsplit(check.url).path or "/")
+        check.name: part_name(check.url_path)
         for check in canary.checks
-        if check.kind == "http" and (check.service or check.name) in services
+        if check.url_path and (check.service or check.name) in services
     }
 
 
