@@ -67,7 +67,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     # --- A tick of the traffic ---
 
-    def apply(self, alert: Alert, report: TrafficReport) -> None:
+    def follow_traffic(self, alert: Alert, report: TrafficReport) -> None:
         """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
         for failure in report.failures:
             self._set_end(failure.source, failure.part, failure.end_reason)
@@ -126,7 +126,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.checks_up_since = max(self.checks_up_since, member.ended_at or NEVER)
             self._set_end("checks", WHOLE, RECOVERED)
 
-    def follow(self, alert: Alert, members: Sequence[Alert], now: float) -> bool:
+    def follow_members(self, alert: Alert, members: Sequence[Alert], now: float) -> bool:
         """Bring the alert up to date with its open members, outage first. Return whether it has ended."""
         fired = [member for member in members if member.has_fired]
         for member in fired:

@@ -226,7 +226,7 @@ class ServiceMonitor:
         if joint.alert is None:
             self._open_joint([each for each in joint.failures if each.has_failed_in_tick], is_past)
         if joint.alert:
-            joint.apply(joint.alert, report)
+            joint.follow_traffic(joint.alert, report)
             self._follow_joint(now)
 
     def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:
@@ -256,7 +256,7 @@ class ServiceMonitor:
         chronic = self._chronic.alert
         if chronic and self._is_member(chronic) and self.joint.has_traffic_recovered_after(chronic.last_failure_at):
             self.close(chronic, RECOVERED, chronic.last_failure_at)
-        has_ended = self.joint.follow(alert, self.members, now)
+        has_ended = self.joint.follow_members(alert, self.members, now)
         if has_ended:
             self._ended.append(alert)
 

@@ -166,7 +166,7 @@ class TrafficDetector:
             self._checks.faults.run(f"service {name}", self._measure, name, at)
             self._report(name, traffic.report(service, at), at)
         for source in traffic.sources.values():
-            source.counts.forget_old(at)
+            source.counts.condense(source.outage, at)
 
     def _measure(self, name: str, at: float) -> None:
         for outage in self._state.services[name].measure(name, self._checks.totally_down(name), at):
@@ -174,7 +174,9 @@ class TrafficDetector:
 
     def _report(self, name: str, report: TrafficReport, at: float) -> None:
         self._checks.follow_traffic(name, without_paged_failures(name, report, self._paged_before_upgrade), at)
-        self._state.services[name].end_failures(report)
+        traffic = self._state.services[name]
+        traffic.widen_scopes(name, report.description)
+        traffic.end_failures(report)
 
     def _record(self, name: str) -> None:
         alert = self._checks.monitor(name).joint.alert

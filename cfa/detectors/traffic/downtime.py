@@ -11,9 +11,10 @@ import msgspec
 
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.statistics.spans import Span, Stretch, clip
-from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MINUTE = 60
+JOINED_SECONDS = 10.0
 SETTLED_SECONDS = 240.0
 """No further count is expected for a minute that is this old."""
 KEPT_SECONDS = SETTLED_SECONDS + 2 * MINUTE
@@ -24,6 +25,14 @@ class _Count(NamedTuple):
     until: Timestamp
     requests: int
     failures: int
+
+    def joined_with(self, other: "_Count") -> "_Count":
+        return _Count(
+            since=min(self.since, other.since),
+            until=max(self.until, other.until),
+            requests=self.requests + other.requests,
+            failures=self.failures + other.failures,
+        )
 
 
 class RecentCounts(msgspec.Struct):
@@ -36,13 +45,25 @@ class RecentCounts(msgspec.Struct):
         since, until = covered
         count = _Count(since, until, good + bad, bad)
         if self.counts and (self.counts[-1].since, self.counts[-1].until) == covered:
-            previous = self.counts.pop()
-            count = _Count(since, until, previous.requests + count.requests, previous.failures + bad)
+            count = self.counts.pop().joined_with(count)
         self.counts.append(count)
 
-    def forget_old(self, now: float) -> None:
-        """Forget the counts that no outage can need any more."""
-        self.counts = [count for count in self.counts if count.until > now - KEPT_SECONDS]
+    def condense(self, outage: "TrafficOutage | None", now: float) -> None:
+        """Forget the counts that no outage can need any more, and join those whose exact times do not matter."""
+        old_until = now - KEPT_SECONDS
+        # If failures are rare, an open outage may yet be prolonged over many healthy minutes.
+        needed_from = min(old_until, outage.unsettled_since) if outage else old_until
+        kept: list[_Count] = []
+        for count in self.counts:
+            if count.until <= needed_from:
+                continue
+            joined = kept[-1].joined_with(count) if kept else count
+            is_healthy_moment = not joined.failures and joined.until - joined.since <= JOINED_SECONDS
+            if kept and (is_healthy_moment or joined.until <= old_until):
+                kept[-1] = joined
+            else:
+                kept.append(count)
+        self.counts = kept
 
     def between(self, start: float, end: float, totally_down: Sequence[Span] = ()) -> tuple[float, float]:
         """Return the requests and the failures in a time, taking each count to be spread evenly.
@@ -78,6 +99,8 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
     is_reported: bool = False
     """True once it has deserved a page or a ticket, or was part of an alert. Only then is it put on record."""
     incident: str | None = None
+    scope: Scope | None = None
+    """The part and the zone to which it is limited. They decide whether work on only those excuses it."""
     settled: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
     settled_until: Timestamp = NEVER
     unsettled: list[Stretch] = []
@@ -91,9 +114,19 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
             return (Stretch(self.since, self.until, share=0.0),)
         return (*self.settled.ended, *self.unsettled)
 
+    @property
+    def unsettled_since(self) -> float:
+        """The time from which its downtime may still change."""
+        return max(self.since, self.settled_until)
+
+    def widen_scope(self, scope: dict[str, str]) -> None:
+        """Keep only what the failures have had in common throughout."""
+        so_far = scope if self.scope is None else self.scope
+        self.scope = {key: value for key, value in so_far.items() if scope.get(key) == value}
+
     def measure(self, counts: RecentCounts, totally_down: Sequence[Span], now: float) -> None:
         """Bring the downtime up to ``until``."""
-        start = max(self.since, self.settled_until)
+        start = self.unsettled_since
         edges = {start, self.until, *range(int(start) + MINUTE, int(self.until), MINUTE)}
         edges.update(at for span in clip(totally_down, start, self.until) for at in span)
         share = self.idle_share

@@ -23,6 +23,8 @@ RARE_RECOVERY_CHANCE = 0.001
 """A part with few requests has recovered after a long quiet time, if its successes are this unlikely to be luck."""
 MAX_SAMPLE_SECONDS = 60.0
 """A count that covers more than this follows a gap. It does not show how often the counter is read."""
+STEADY_FAILURES = 50
+"""So many failures give a share to within about a quarter."""
 KEPT_TICKS = 18
 
 
@@ -124,6 +126,10 @@ class PartFailure(msgspec.Struct, kw_only=True):
             worst=self.worst_burst,
             seconds=self.counted.until - self.counted.since,
         )
+        # A steady failure's own share is the better estimate. Without it, a ticket would come just before its page.
+        is_steady = self.counted.bad >= STEADY_FAILURES and self.held_share >= self.counted.share / 2
+        if is_steady and self.counted.share >= _paging_share(allowed):
+            return True
         # Hours of a mild failure must not dilute a new and severe one.
         has_become_severe = self.severity == "ticket" and self.held_share >= 2 * _paging_share(allowed)
         return has_become_severe or projected_budget_burn(trend, allowed) >= PAGE_BUDGET_FRACTION

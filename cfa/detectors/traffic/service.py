@@ -6,7 +6,7 @@ import msgspec
 
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
-from cfa.detectors.counters.policy import SUSTAINED_SECONDS
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
 from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
 from cfa.detectors.traffic.failure import PartFailure
@@ -17,7 +17,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.spans import Span
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
 
 MIN_ALLOWED = 1e-9
 """The test needs a share above zero, even for an objective of 100 %."""
@@ -143,6 +143,18 @@ class ServiceTraffic(msgspec.Struct):
             source.outage = outage
         return replaced
 
+    def widen_scopes(self, service: str, description: FailingTraffic) -> None:
+        """Note where the reported outages are, once the counts can show that, and until they recover."""
+        failures = [failure for source in self.sources.values() for failure in source.failures.values()]
+        if not any(failure.is_failing and failure.seconds >= TICK_SECONDS for failure in failures):
+            return
+        scope = {"zone": description.zone} if description.zone else {}
+        if description.only_part:
+            scope["table"] = f"{service}/{description.only_part}"
+        for source in self.sources.values():
+            if source.outage and source.outage.is_reported:
+                source.outage.widen_scope(scope)
+
     def take_records(self, incident: str | None) -> list[RecordedOutage]:
         """Return the outages to put on record, and forget those that are over. ``incident`` is that of the alert."""
         records = []
@@ -174,6 +186,7 @@ def _recorded(outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool)
         stretches=outage.stretches,
         incident=outage.incident,
         summary="one client failed" if outage.is_lone_client else f"{percent(share)} of requests failed",
+        scope=outage.scope or {},
         is_ongoing=is_ongoing,
         source=source,
     )
