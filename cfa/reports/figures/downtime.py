@@ -63,7 +63,7 @@ class _Join:
         )
 
     def _is_removed(self, service: str) -> bool:
-        """A service outside the configuration exists only while a canary with a configuration of its own checks it."""
+        """Return whether a service is neither configured here, nor checked by a canary with its own configuration."""
         book = self._book
         if not book.inventory.services or service in book.inventory.services:
             return False
