@@ -31,7 +31,7 @@ def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
         service = inventory.services.get(inventory.renames.name(service_of_key(key) or ""))
         if service is None:
             continue
-        if _is_of_probes(key) and key.endpoint in service.probed_parts:
+        if _is_of_probes(key) and key.endpoint and key.endpoint in service.probed_parts:
             probe_keys[service.name, service.probed_parts[key.endpoint]].append(number)
         elif key.vantage is Vantage.SERVER:
             server_keys[service.name, part_of(key.table or "")].append(number)

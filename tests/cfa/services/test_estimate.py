@@ -10,19 +10,9 @@ from cfa.services.planned import PlannedWork
 from cfa.services.reading import read_shares
 from cfa.statistics.spans import Stretch
 from fivenines.config import parse
-from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import Series
+from fivenines_core.wire.observation import Level
 from fivenines_core.wire.totals import sum_rows
-
-START, END = 1_800_000_000, 1_800_007_200
-
-
-def row(interval, good, bad, **series):
-    check = {"vantage": Vantage.CANARY, "level": Level.ATTEMPT, "operation": OperationClass.CHECK, "table": "shop"}
-    counts = {Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}
-    fields = check | {"endpoint": "shop", "host": "host", "zone": "az1"} | series
-    return IntervalRow(series=Series(**fields), start=START + 300 * interval, version=1, counts=counts)
+from tests.cfa.services.uptime_support import END, START, row
 
 
 async def figures(rows, record=None, service="shop", **settings):

@@ -3,42 +3,14 @@
 import pytest
 from msgspec.structs import replace
 
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
+from cfa.detectors.checks.record import WatchedTime
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.planned import PlannedWork
 from cfa.services.reading import read_shares
-from cfa.statistics.spans import Stretch
-from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.totals import sum_rows
-from tests.cfa.services.test_estimate import END, START, row
-
-ALWAYS = [(START, END)]
-WATCHED = WatchedTime(ALWAYS, {"shop": ALWAYS}, {"shop": ALWAYS})
-
-
-def servers(interval, good, bad, table="shop/acme", **series):
-    return row(interval, good, bad, vantage=Vantage.SERVER, table=table, endpoint=None, **series)
-
-
-def clients(interval, good, bad, table="shop/acme"):
-    return row(interval, good, bad, vantage=Vantage.CUSTOMER, table=table, endpoint=None)
-
-
-def outage(source, start, end, share=1.0, **fields):
-    stretches = (Stretch(START + start, START + end, share),)
-    fields = {"id": f"{source} {start}", "incident": "i-1", "summary": f"{share:.0%} failed"} | fields
-    return RecordedOutage(service="shop", source=source, started_at=START + start, stretches=stretches, **fields)
-
-
-def blip(start, end):
-    return outage("checks", start, end, is_blip=True, incident=None)
-
-
-def inventory_of(**settings):
-    checks = {"shop": MonitoredCheck(id="shop", interval_seconds=1, timeout_seconds=1)}
-    return Inventory({"shop": MonitoredService(name="shop", objective=0.999, checks=checks, **settings)})
+from tests.cfa.services.uptime_support import END, START, WATCHED, blip, clients, inventory_of, outage, row, servers
 
 
 async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclusions=(), **settings):

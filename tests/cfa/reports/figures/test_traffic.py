@@ -8,7 +8,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.layout import build_headlines, verdicts
 from cfa.services.book import UptimeRecord
-from tests.cfa.services.test_traffic_uptime import END, START, WATCHED, clients, inventory_of, outage, servers
+from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
 
 def report_of(rows, outages=()):
