@@ -100,6 +100,8 @@ class ServiceBoard:
         counts = service_counts(evaluator, catalogue)
         self.counts = counts.shown
         self._request_counts = counts.requests
+        self._requests_by_source = counts.requests_by_source
+        self._has_requests: list[bool] = counts.requests[LONGEST].any(axis=1).tolist()
         self._is_probed = counts.is_probed
         self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
         self._budget_failures = self._full_budgets(evaluator, catalogue)
@@ -274,6 +276,7 @@ class ServiceBoard:
             full_budget_gone_at=full_budget.gone_at,
             slow_ms=slow.limit_ms if slow else None,
             counters=self._requests_beside_checks(number),
+            traffic=self._traffic(number),
             pending_seconds=facts.checks.down_seconds if facts.checks and facts.checks.state == "pending" else None,
             page_after_seconds=page_after_seconds,
             page_after_reason=page_after_reason,
@@ -292,9 +295,16 @@ class ServiceBoard:
     def _requests_beside_checks(self, number: int) -> WindowCounts | None:
         """Return the request counts of the last 30 days, for a service whose main figures come from its checks."""
         is_checked = self._states.facts[number].has_checks and self._is_probed[number]
-        if is_checked and self._request_counts[LONGEST, number].any():
+        if is_checked and self._has_requests[number]:
             return windows_view(self._request_counts[:, number])["30d"]
         return None
+
+    def _traffic(self, number: int) -> dict[str, WindowCounts]:
+        """Return the request counts of the last 30 days by source, for a service that has an uptime."""
+        if not (self.has_uptime[number] and self._has_requests[number]):
+            return {}
+        own = {source: counts[:, number] for source, counts in self._requests_by_source.items()}
+        return {source: windows_view(counts)["30d"] for source, counts in own.items() if counts[LONGEST].any()}
 
     def _incident(self, opened: OpenIncident) -> ServiceIncident:
         incident = opened.incident

@@ -29,6 +29,7 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
+_TRAFFIC = frozenset({SERVERS, *CLIENTS})
 DOWN_SHARE = 0.5
 """A service counts as down while at least this share of it fails.
 
@@ -161,9 +162,7 @@ class UptimeBook:
 
     def counts_traffic(self, service: str) -> bool:
         """Return whether a service has had real requests that count for its uptime."""
-        in_ledger = self.shares.services.get(service, ())
-        is_counted = SERVERS in in_ledger or any(source in in_ledger for source in CLIENTS)
-        has_traffic = is_counted or service in self._scraped
+        has_traffic = service in self._scraped or not _TRAFFIC.isdisjoint(self.shares.services.get(service, ()))
         return has_traffic and any(source != "checks" for source in self._sources_of(service))
 
     def _recorded_time(self, names: list[str]) -> list[Span]:

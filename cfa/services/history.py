@@ -118,13 +118,15 @@ def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point], 
 def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
     """Add the uptime and downtime per step; None for unwatched steps."""
     watched_from = min((start for start, _ in timeline.watched), default=starts.stop)
+    awaits_counts_from = timeline.awaits_counts_from()
     steps = []
     for start in starts:
         end = start + starts.step
-        if end > watched_from:
-            steps.append(timeline.uptime(start, end, objective=1.0))  # a graph shows no budget, so any objective does
-        else:
-            steps.append(Uptime())
+        # A graph shows no budget, so any objective does.
+        step = timeline.uptime(start, end, objective=1.0) if end > watched_from else Uptime()
+        # Counts lag behind the checks, which must not look like a recovery.
+        is_unknown = start >= awaits_counts_from and not step.downtime_seconds
+        steps.append(Uptime() if is_unknown else step)
     return replace(
         graph,
         uptime=[step.uptime for step in steps],

@@ -20,7 +20,7 @@ from cfa.detectors.checks.record import RecordedOutage
 from cfa.services.interval_shares import IntervalShares
 from cfa.services.planned import PlannedWork
 from cfa.services.same_outage import SameOutage, same_outages
-from cfa.services.scattered import less_charged, without_explained
+from cfa.services.scattered import LATE_SECONDS, less_charged, without_explained
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union, worst_of
 from fivenines_core.wire.traffic import EvidenceSource
 
@@ -129,10 +129,9 @@ class Timeline:
         self._checked_time = _joined(recorded, estimated.watched)
         self._traffic_time = counted.watched
         self.watched = _joined(self._checked_time, self._traffic_time)
-        self.planned = union((work.start, work.end) for work in planned if not work.scope)
+        self.planned = union((work.start, work.end) for work in planned if not work.scope) if planned else []
         """The times of excluded work on the whole service."""
-        partial_work = [work for work in planned if work.scope]
-        self._pieces = self._cut(outages, partial_work) if outages else []
+        self._pieces = self._cut(outages, [work for work in planned if work.scope]) if outages else []
 
         self._from_ledger: list[_LedgerDowntime] = []
         if estimated.failures.size:
@@ -234,10 +233,16 @@ class Timeline:
             downtime_allowed_seconds=allowed,
             downtime_budget_remaining=_budget_remaining(down, allowed),
             watched_seconds=watched,
-            planned_seconds=length(clip(self.planned, start, end)),
+            planned_seconds=length(clip(self.planned, start, end)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
-            uptime_estimated=bool(clip(self._estimated_time, start, end)),
+            uptime_estimated=bool(self._estimated_time and clip(self._estimated_time, start, end)),
         )
+
+    def awaits_counts_from(self) -> float:
+        """Return the time after which failing traffic has not been counted yet, or infinity if none fails now."""
+        now = self.watched[-1][1] if self.watched else inf
+        ends = (outage.ended_at for outage in self._outages if outage.is_ongoing and outage.source != "checks")
+        return max((end for end in ends if now - end <= 2 * LATE_SECONDS), default=inf)
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unplanned downtime of a period, in order. Scattered failures may lie on top of an outage."""

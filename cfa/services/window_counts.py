@@ -71,14 +71,14 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
     return _sum_by_service(by_scope, owners, len(catalogue.numbers))
 
 
-def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> Counts:
-    """Return each service's request counts, from servers if any, else from customers: both count the same requests."""
+def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
+    """Return each service's request counts from servers, and those from customers."""
     counts = subject_counts(counter_set)
     owners = np.array(catalogue.of_subject, np.int64)
     is_server = counter_set.table_index.is_server
     of_servers = _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
     of_customers = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
-    return _choose(_has_counts(of_servers), of_servers, of_customers)
+    return of_servers, of_customers
 
 
 def _has_counts(counts: Counts) -> NDArray[np.bool_]:
@@ -98,14 +98,21 @@ class ServiceCounts(NamedTuple):
     shown: Counts
     requests: Counts
     is_probed: NDArray[np.bool_]
+    requests_by_source: dict[str, Counts]
 
 
 def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
     if evaluator.counters:
-        requests = counter_counts(evaluator.counters.counter_set, catalogue)
+        of_servers, of_clients = counter_counts(evaluator.counters.counter_set, catalogue)
     else:
-        requests = np.zeros_like(probes)
+        of_servers = of_clients = np.zeros_like(probes)
+    requests = _choose(_has_counts(of_servers), of_servers, of_clients)  # both count the same requests
     is_probed = _has_counts(probes)
-    return ServiceCounts(shown=_choose(is_probed, probes, requests), requests=requests, is_probed=is_probed)
+    return ServiceCounts(
+        shown=_choose(is_probed, probes, requests),
+        requests=requests,
+        is_probed=is_probed,
+        requests_by_source={"servers": of_servers, "clients": of_clients},
+    )

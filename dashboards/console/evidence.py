@@ -53,9 +53,9 @@ def build(incident: Incident) -> Evidence:
     """Build the section, leaving out what is not known."""
     observers, servers = incident.witnesses, incident.servers
     verdict = SERVER_VERDICTS.get(servers.verdict)
+    diagnosis = list(_traffic(incident)) or [("Diagnosis", FINDINGS.get(incident.finding, ""))]
     facts = (
-        ("Diagnosis", FINDINGS.get(incident.finding, "")),
-        *_traffic(incident),
+        *diagnosis,
         ("Connections", f"only {incident.connection} ones fail" if incident.connection else ""),
         ("Failing from", wording.listing(observers.bad or incident.evidence.hosts)),
         ("Healthy from", wording.listing(observers.good)),
@@ -83,7 +83,7 @@ def _traffic(incident: Incident) -> Iterator[tuple[str, str]]:
         if (traffic := part.traffic) is None:
             continue
         whose = f" ({part.service})" if len(incident.affected) > 1 else ""
-        yield f"Failed requests{whose}", _shares(traffic.sources)
+        yield f"Seen by{whose}", _shares(traffic.sources)
         yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
         yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
         yield f"Zone{whose}", traffic.zone or ""

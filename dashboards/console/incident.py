@@ -46,6 +46,8 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
     recovery = wording.recovered(incident.works_since, now) if incident.works_since else ""
     if recovery:
         brief = [wording.capital(recovery), *([wording.downtime(incident.downtime)] if incident.downtime else [])]
+    elif sources := _seen_by(incident):
+        brief.append(f"seen by {wording.listing(sources)}")
     elif incident.evidence.attempts:
         brief.append(
             f"{failure_ratio(incident)} of these requests {'are slow' if incident.category == 'latency' else 'fail'}"
@@ -61,6 +63,14 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
         chips=chips,
         is_muted=bool(incident.muted_by) and incident.paged_at is None,
     )
+
+
+def _seen_by(incident: Incident) -> list[str]:
+    """Return the sources that see an incident in which real requests fail; none for any other incident."""
+    of_traffic = {source.name for part in incident.affected if part.traffic for source in part.traffic.sources}
+    if of_traffic and any(part.checks for part in incident.affected):
+        return ["checks", *sorted(of_traffic)]
+    return sorted(of_traffic)
 
 
 def title_of(incident: Incident) -> str:

@@ -147,7 +147,8 @@ def page_rule(service: Service) -> str:
         "recent_short_outage": "because it had an outage of under two minutes in the last 30 days",
     }
     reason = reasons.get(service.page_after_reason or "")
-    return f"Pages after {wording.seconds(service.page_after_seconds)} of downtime{f', {reason}' if reason else ''}."
+    rule = f"Pages after {wording.seconds(service.page_after_seconds)} of downtime{f', {reason}' if reason else ''}."
+    return f"{rule} Failures that only real requests show take at least 30 s." if service.traffic else rule
 
 
 def period(service: Service, zone: str = "UTC") -> str:

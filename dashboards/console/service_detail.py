@@ -105,16 +105,11 @@ def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Windo
     return [name for name in headings.values() if any(name in row for row in shown.values())], shown
 
 
-def has_traffic(service: ServiceDetail) -> bool:
-    """Return whether a service has an uptime, and servers or clients count its real requests."""
-    return service.has_uptime and (service.source == "counters" or service.counters is not None)
-
-
 def measured_by(service: ServiceDetail) -> str:
     """Say who has results for a service, such as "checks and clients"."""
-    vantages = {part.vantage for part in service.parts}
-    sources = [name for vantage, name in SOURCES.items() if vantage in vantages]
-    return join_names(sources) if sources and has_traffic(service) else service.source or ""
+    if not service.traffic:
+        return service.source or ""
+    return join_names(["checks", *service.traffic] if service.checks else service.traffic)
 
 
 def counts_heading(service: ServiceDetail) -> str:
@@ -160,7 +155,7 @@ def explain_shortfall(
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
         sentences.append(f"In the last {span}, only {few(failing)} saw failures.")
-    if incidents == 0 and has_traffic(service):
+    if incidents == 0 and service.traffic:
         sentences.append("There was no incident: the failures were too short or too scattered to page.")
     elif incidents == 0 and service.blips_total:
         sentences.append(

@@ -128,6 +128,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``burn_rate``: of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when it spends each
       budget; null if it never does or the budget is spent.
     * ``counters``: the counted requests of a service that has checks too.
+    * ``traffic``: the requests that its ``servers`` and its ``clients`` have counted in 30 days.
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
     * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
     * ``job_only``: it has nothing but a heartbeat.
@@ -169,6 +170,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     full_budget_gone_at: float | None = None
     slow_ms: float | None = None
     counters: WindowCounts | None = None
+    traffic: dict[str, WindowCounts] = {}
     pending_seconds: float | None = None
     page_after_seconds: float | None = None
     page_after_reason: str | None = None
@@ -179,6 +181,11 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     def label(self) -> str:
         """The name that people read."""
         return self.title or self.name
+
+    @property
+    def requests_by_source(self) -> dict[str, WindowCounts]:
+        """Its ``traffic``. An older alarm engine sends only ``counters``."""
+        return self.traffic or ({"counters": self.counters} if self.counters else {})
 
     @property
     def runbook_url(self) -> str | None:

@@ -117,9 +117,9 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
     yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
     if service.job:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
-    if counters := service.counters:
+    for source, counters in service.requests_by_source.items():
         failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
-        yield _line(f"Counters: {format_percent(counters.availability)}, {failed}.")
+        yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
     if rule := page_rule(service):
         yield Text(_plain(rule))
         yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
