@@ -11,17 +11,15 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
-from urllib.parse import urlsplit
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
-from canary.kinds.http import HttpCheck
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
-from collector.scrape.parts import part_name
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.part_name import part_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
@@ -100,9 +98,9 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
 def _probed_parts(canary: CanaryConfig, services: Collection[str]) -> dict[str, str]:
     """Return, for each HTTP check of these services, the name that its path has as a part."""
     return {
-        check.name: part_name(urlsplit(check.url).path or "/")
+        check.name: part_name(check.url_path)
         for check in canary.checks
-        if isinstance(check, HttpCheck) and (check.service or check.name) in services
+        if check.url_path and (check.service or check.name) in services
     }
 
 
