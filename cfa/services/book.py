@@ -207,7 +207,8 @@ class UptimeBook:
         """
         names = self.inventory.renames.all_names(service)
         recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
-        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded)
+        # A single second is the trace of a pushed count that did not say what time it covers.
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded if until - since > 1)
         unrecorded = subtract(intervals_with_counts, recorded_intervals)
         return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
 

@@ -112,6 +112,10 @@ async def test_time_that_was_not_scraped_is_unwatched_but_an_older_past_has_figu
     assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (360, 60, False)
 
 
+async def test_a_count_that_does_not_say_what_time_it_covers_stands_for_its_interval():
+    assert await downtime([servers(0, 95, 5)], watched=WatchedTime(traffic={"shop": [(START, START + 1)]})) == 15
+
+
 async def test_an_estimated_outage_is_charged_once():
     rows = [row(0, 240, 60), servers(0, 240, 600)]
     assert await downtime(rows, watched=WatchedTime()) == 60
