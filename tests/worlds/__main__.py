@@ -55,6 +55,8 @@ def _parse_arguments() -> argparse.Namespace:
         "twins": "compare each world with and without reloads of other services",
         "healthy-twins": "compare downtime with and without further healthy checks",
         "teams": "play small worlds about escalations and hours",
+        "traffic": "play worlds in which servers and clients count real requests",
+        "traffic-twins": "compare each of those with twins that have more or fewer sources",
     }
     for name, text in trials.items():
         parser.add_argument(f"--{name}", dest="trial", action="store_const", const=name, help=text)

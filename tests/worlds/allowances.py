@@ -67,3 +67,15 @@ class Allowance(Enum):
     PROBE_ACROSS_A_GAP = "A probe that is under way in a pause or a restore makes the time since its start watched."
     UNPROVEN_CANARY = "While the centre is away, only a probe shows that a canary ran. Time before it is unknown."
     STEP_FORWARD = "A step forward looks like a time in which fivenines was off, until the next probe."
+
+    # --- Traffic ---
+    TICK = "Traffic is judged in ticks, so a failure is dated to a tick, on top of the time that a count covers.", 10.0
+    HEALTHY_COUNTS = "Like any partial failure, failing traffic may need a healthy minute for its all-clear.", 60.0
+    SMALL_DOWNTIME = "Downtime from counts is right within a fifth, or within this if it is short.", 2.0
+    COUNTING_STARTS_AGAIN = "After a gap in the counts, the first sample may be only a baseline for the next."
+    COUNT_ACROSS_A_GAP = "A count that follows missed scrapes does not say when in that time its requests failed."
+    COUNT_ACROSS_A_WINDOW = "A count does not say on which side of a window's edge its requests failed."
+    UNCOUNTED_REQUESTS = "A restart loses the requests since the last sample, and unread time is not watched."
+    STORM_IN_A_COUNT = "Retries outweigh the good requests in the counts in which their storm begins and ends."
+    SHARED_PAGE = "Failures share a page if the counts cannot show that they began more than ten seconds apart."
+    FAINT_FAILURE = "A failure of under 1 % of the requests has no start or end that stands out from the background."

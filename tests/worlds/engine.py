@@ -17,9 +17,11 @@ from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import refusal
+from cfa.feeds.collector_client import CollectorClient
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
 from cfa.state.database import StateStore
+from cfa.state.renamed_rows import rename_stored_services
 from dashboards.console.incident import silence_scope
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.responses import RequestRejected
@@ -95,6 +97,7 @@ class EngineProcess(Process):
         )
         self._stack = AsyncExitStack()
         store = self._stack.enter_context(StateStore(self._path))
+        rename_stored_services(self._path, self._config.cfa.inventory.renames)
         self._built = await self._stack.enter_async_context(build(with_removed(self._config), store, ports))
         for name in IDLE_TASKS:
             self._built.jobs.pop(name, None)
@@ -150,6 +153,12 @@ class EngineProcess(Process):
             return await asyncio.wait_for(self._built.engine.pings.submit(job, ping), 1.0)
         except TimeoutError:
             return False
+
+    async def read_ledger(self, ledger) -> None:
+        """Let the engine read the five-minute counts, as a request for the figures does."""
+        if self.is_running and self._unpaused.is_set():
+            with patch.multiple(CollectorClient, totals=ledger.totals, excluded_times=ledger.excluded_times):
+                await self._built.api.services.uptime.refresh()
 
     async def downtime(self, service: str, epoch: float) -> Downtime:
         """Return all of a service's downtime, with times from ``epoch``. A stopped engine gives what it last knew."""

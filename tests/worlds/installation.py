@@ -10,9 +10,11 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from fivenines.config import load
+from fivenines.config.successors import as_saved, keep_names
 from tests.worlds.engine import EngineProcess
 from tests.worlds.probing import CanaryProcess, Collector
-from tests.worlds.record import Act, Record
+from tests.worlds.record import Act, Downtime, Record
+from tests.worlds.traffic.collecting import Ledger, ScraperProcess
 from tests.worlds.world import PAUSES, RELOADS, STOPPED_SHARE, Event, write_configuration
 
 RELOAD_SECONDS = 0.3
@@ -28,31 +30,41 @@ class Installation:
         self._edits: list[Event] = []
         self._backup = None
         config = load(write_configuration(self._world, folder, self._edits))
+        self._config = config
         self._collector = Collector(config.collector)
+        self._scrapers = [ScraperProcess(config.collector, self._collector)] if self._world.has_traffic else []
         self.engine = EngineProcess(config, self._collector)
         paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}
         self._canaries = {
             zone: CanaryProcess(zone, config.canary, self._collector, folder / zone, watches_itself=zone in paused)
             for zone in config.canary.zones
+            if any(service.has_checks for service in self._world.services)
         }
         self._collector.canaries = list(self._canaries.values())
 
     async def start(self) -> None:
         """Start everything."""
-        for process in (self.engine, *self._canaries.values()):
+        for process in (self.engine, *self._canaries.values(), *self._scrapers):
             await process.start()
+
+    async def downtime(self) -> dict[str, Downtime]:
+        """Return what the engine shows for each service that is no job."""
+        if self._world.has_traffic:
+            await self.engine.read_ledger(Ledger(self._collector, self._config.cfa.inventory.renames))
+        names = [each.name for each in self._world.services if not each.is_job]
+        return {name: await self.engine.downtime(self._record.current_name(name), self._world.epoch) for name in names}
 
     async def shut_down(self) -> None:
         """Kill what still runs. Raises what has ended a process earlier."""
         async with AsyncExitStack() as stack:
-            for process in (self.engine, *self._canaries.values()):
+            for process in (self.engine, *self._canaries.values(), *self._scrapers):
                 if process.is_running:
                     stack.push_async_callback(process.kill)
 
     async def undergo(self, event: Event) -> None:
         """Let an event happen, once its processes are free of earlier ones."""
-        targets = {"centre": [self._canaries["az1"], self._collector, self.engine]}
-        targets |= {zone: [canary] for zone, canary in self._canaries.items()}
+        targets = {zone: [canary] for zone, canary in self._canaries.items()}
+        targets["centre"] = [*targets.get("az1", []), *self._scrapers, self._collector, self.engine]
         processes = targets.get(event.subject, [self.engine])
         async with AsyncExitStack() as locks:
             for process in processes:
@@ -78,6 +90,8 @@ class Installation:
         """Edit the file, and change the canaries in place while the engine restarts."""
         self._edits.append(event)
         config = load(write_configuration(self._world, self._folder, self._edits))
+        config = keep_names(config, as_saved(self._config))
+        self._config = config
         at = self._now()
         await self.engine.stop_for_reload()
         end = min(self._now(), at + MAX_STOP_SECONDS) + RELOAD_SECONDS
@@ -85,6 +99,8 @@ class Installation:
         await asyncio.sleep(RELOAD_SECONDS)
         for canary in self._canaries.values():
             canary.reload(config.canary)
+        for scraper in self._scrapers:
+            await scraper.reload(config.collector)
         await self.engine.start_with(config)
 
     async def _restart(self, event: Event, processes: list) -> None:

@@ -10,6 +10,7 @@ from datetime import datetime
 from math import inf
 
 from tests.worlds.record import Record, Request
+from tests.worlds.world import RENAMED
 
 HEADINGS = {"PAGE": "page", "UPDATE": "update", "REMINDER": "reminder", "RESOLVED": "resolved", "TICKET": "ticket"}
 NOBODY: frozenset[str] = frozenset()
@@ -71,6 +72,7 @@ def _incident(link: str) -> str:
 def _read(record: Record, request: Request, text: str, link: str) -> Message:
     """Return the message with this text. Its first line and its table of services say which ones it is about."""
     names = frozenset(service.name for service in record.world.services)
+    text = text.replace(RENAMED, "")
     title, *lines = text.split("\n")
     kind, incident = HEADINGS.get(title.split()[0], "update"), _incident(link)
     rows = [line for line in lines if re.match(rf"({'|'.join(names)}|Also failing|Also recovered)  ", line)]
@@ -127,7 +129,9 @@ def _slack(record: Record, requests: list[Request]) -> Iterator[Message]:
                 ]
                 entries[-1][0] += "".join(f"\n{'  '.join(texts[at : at + 2])}" for at in range(0, len(texts), 2))
         for text, link in entries:
-            rows = re.sub(r"(?<=\.) (\w+|Also \w+): ", r"\n\1  ", text)  # a digest has them on one line
+            rows = re.sub(
+                r"(?<=\.) (\w+|Also \w+): ", r"\n\1  ", text.replace(RENAMED, "")
+            )  # a digest has them on one line
             address = _incident(link) if "/ack/" in link else link  # a new token does not make it news
             yield replace(_read(record, request, rows, link), identity=f"{address} {text}")
 
@@ -220,7 +224,7 @@ def _read_alert(record: Record, request: Request, alert: dict) -> Message:
     message = _read(record, request, alert["annotations"]["description"], alert["generatorURL"])
     if alert["labels"]["severity"] != "page":
         return replace(message, is_ticket=True)
-    failing = message.failing & {alert["labels"].get("service")}
+    failing = message.failing & {alert["labels"].get("service", "").removesuffix(RENAMED)}
     return replace(message, failing=failing, is_ticket=False, is_vague=False)
 
 

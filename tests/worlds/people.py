@@ -1,13 +1,13 @@
 """The operators of a world, who acknowledge, resolve, silence and plan maintenance through the engine's API."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from tests.worlds.engine import EngineProcess
 from tests.worlds.messages import read_messages
 from tests.worlds.record import Act, Record
-from tests.worlds.world import FIRST_TARGET, INCIDENT_ACTIONS, OUTAGES, Event, World
+from tests.worlds.world import FIRST_TARGET, INCIDENT_ACTIONS, OUTAGES, RENAMED, Event, World
 
 
 class People:
@@ -36,8 +36,8 @@ class People:
         incident = await self._open_incident(event.subject)
         if incident is None:
             return
-        listed = frozenset(incident["services"]) | {part["service"] for part in incident["affected"]}
-        others = frozenset(part["service"] for part in incident["affected"] if part["state"] != "failing")
+        listed = _first_names([*incident["services"], *(part["service"] for part in incident["affected"])])
+        others = _first_names(part["service"] for part in incident["affected"] if part["state"] != "failing")
         if event.kind == "silence_button":
             kind = "silence"
             is_accepted = await self._engine.press_silence(incident, event.seconds)
@@ -45,7 +45,7 @@ class People:
             kind = "acknowledge"
             listed &= {event.subject}
             others &= {event.subject}
-            is_accepted = await self._engine.act(kind, incident, services=[event.subject])
+            is_accepted = await self._engine.act(kind, incident, services=[self._record.current_name(event.subject)])
         else:
             kind = event.kind
             is_accepted = await self._engine.act(kind, incident)
@@ -62,7 +62,7 @@ class People:
         scope, services = self._scope(event)
         severity = "ticket" if event.kind == "silence_tickets" else "page"
         if path := await self._engine.mute("silence", scope, event.seconds, severity=severity):
-            self._note_mute(event, path, Act(at, event.kind, at + event.seconds, services=services))
+            self._note_mute(event, path, Act(at, event.kind, at + event.seconds, services=services, part=event.part))
 
     async def _add_window(self, event: Event) -> None:
         added_at = self._now()
@@ -81,6 +81,9 @@ class People:
     def _scope(self, event: Event) -> tuple[dict[str, str], frozenset[str]]:
         """Return the scope of a silence or a window, and the services in it."""
         service = self._world.service(event.subject)
+        name = self._record.current_name(service.name)
+        if event.part:
+            return {"table": f"{name}/{event.part}"}, frozenset([service.name])
         if not event.covers_team:
             narrower = {
                 "": {},
@@ -88,7 +91,7 @@ class People:
                 "address": {"router": service.hosts_and_ports[0]},
                 "zone": {"zone": "az1"},
             }
-            return {"service": service.name} | narrower[event.only], frozenset([service.name])
+            return {"service": name} | narrower[event.only], frozenset([service.name])
         team = service.team
         names = [each.name for each in self._world.services if each.team == team]
         scope = {"team": team} if self._world.team(team) else {"service": ",".join(names)}
@@ -122,6 +125,10 @@ class People:
         self._record.acts.remove(act)
         if act.at < at:
             self._record.acts.append(act._replace(end=min(at, act.end)))
+
+
+def _first_names(services: Iterable[str]) -> frozenset[str]:
+    return frozenset(name.removesuffix(RENAMED) for name in services)
 
 
 def follow_moves(record: Record) -> None:

@@ -20,7 +20,8 @@ from tests.worlds.probing import healthy_machine
 from tests.worlds.processes import PausableLoop
 from tests.worlds.record import Act, Record, Refusal, Request
 from tests.worlds.services import Services
-from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, Event, World
+from tests.worlds.traffic.exporters import Exporters
+from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, TRAFFIC_CONDITIONS, Event, World
 
 NETWORK_SECONDS, TIMEOUT_SECONDS = 0.02, 30.0
 MEMORY_FOLDER = "/dev/shm" if Path("/dev/shm").is_dir() else None
@@ -36,6 +37,7 @@ def play(world: World) -> Record:
         stack.enter_context(patched_clocks(runner.get_loop().time, run.clock))
         stack.enter_context(patch("secrets.token_bytes", random.Random(f"keys {world.seed}").randbytes))
         stack.enter_context(run.services.listening())
+        stack.enter_context(Exporters(run.record, run.now).listening())
         stack.enter_context(questions_go_to(run.pagerduty.answer))
         stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
@@ -78,13 +80,13 @@ class _Run:
         self._people = People(self.record, self._engine, self.now)
         await self._installation.start()
         work = [Job(each, self.record, self._engine, self.now).run() for each in self.world.services if each.is_job]
-        work += [self._happen(event) for event in self.world.events if event.kind not in CONDITIONS]
+        conditions = (*CONDITIONS, *TRAFFIC_CONDITIONS)
+        work += [self._happen(event) for event in self.world.events if event.kind not in conditions]
         try:
             async with asyncio.TaskGroup() as group:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
-                checked = [each.name for each in self.world.services if not each.is_job]
-                self.record.downtime = {name: await self._engine.downtime(name, self.world.epoch) for name in checked}
+                self.record.downtime = await self._installation.downtime()
                 for task in tasks:
                     task.cancel()
             await self._installation.shut_down()

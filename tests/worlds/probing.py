@@ -72,6 +72,13 @@ class Collector(Process):
                 canary.confirm(request)
         return SendResult.TAKEN
 
+    async def submit(self, submission) -> None:
+        """Take the result of a scrape into the feed."""
+        admitted = []
+        self._intake.admit(submission, time.time(), admitted, in_order=False)
+        self.entries += [entry for _, entry in admitted]
+        self._grew.set()
+
     async def probe(self) -> bool:
         """Return whether the collector is up and responds in time."""
         if not self._unpaused.is_set():

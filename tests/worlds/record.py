@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.worlds.world import FIRST_TARGET, World
+from tests.worlds.world import FIRST_TARGET, RENAMED, World
 
 
 class Request(NamedTuple):
@@ -48,6 +48,13 @@ class Hit(NamedTuple):
     revision: int = 0
 
 
+class Count(NamedTuple):
+    """A number of real requests, and how many of them failed."""
+
+    requests: int
+    failed: int
+
+
 class Act(NamedTuple):
     """An event of a person or of a process of fivenines, as it took place.
 
@@ -56,6 +63,7 @@ class Act(NamedTuple):
     A maintenance window may be ``is_excluded`` from uptime. A mute ``is_outgrown`` if it ends here because the outage
     spreads beyond its scope. One that was given to a ``team`` follows that team's services.
     An acknowledgement has a ``pager`` if it was given there, so that fivenines has to ask for it.
+    A silence may cover only one ``part`` of a service's traffic.
     """
 
     at: float
@@ -70,6 +78,7 @@ class Act(NamedTuple):
     is_outgrown: bool = False
     team: str = ""
     pager: str = ""
+    part: str = ""
 
 
 class Downtime(NamedTuple):
@@ -99,3 +108,10 @@ class Record:
     downtime: dict[str, Downtime] = field(default_factory=dict)
     refusals: list[Refusal] = field(default_factory=list)
     run_ends: list[RunEnd] = field(default_factory=list)
+    counts: dict[str, dict[str, list[Count]]] = field(default_factory=dict)
+    """By service and source, the real requests of each second."""
+
+    def current_name(self, service: str) -> str:
+        """Return what fivenines calls a service after the reloads so far."""
+        is_renamed = any(act.kind == "rename" and act.edited == service for act in self.acts)
+        return service + RENAMED if is_renamed else service

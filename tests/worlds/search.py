@@ -13,6 +13,9 @@ from tests.worlds.oracle import judge
 from tests.worlds.play import play
 from tests.worlds.stories import Judge, shrink, tell
 from tests.worlds.teams import world_of_teams
+from tests.worlds.traffic.generate import world_with_traffic
+from tests.worlds.traffic.oracle import judge_traffic
+from tests.worlds.traffic.twins import differences_by_source
 from tests.worlds.truth import Violation
 from tests.worlds.twins import differences, reloaded_world
 from tests.worlds.world import World
@@ -30,7 +33,9 @@ PROMISES = Trial("promises", generate, judge)
 TEAMS = Trial("teams", world_of_teams, judge)
 TWINS = Trial("twins", reloaded_world, differences)
 HEALTHY_TWINS = Trial("healthy-twins", flapping_world, changed_downtime)
-TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS)}
+TRAFFIC = Trial("traffic", world_with_traffic, judge_traffic)
+TRAFFIC_TWINS = Trial("traffic-twins", world_with_traffic, differences_by_source)
+TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS)}
 
 
 def search(seeds: Iterable[int], trial: Trial = PROMISES, *, jobs: int = 1) -> Iterator[tuple[int, list[Violation]]]:

@@ -73,6 +73,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
         lines.append(f"  team {team.name}: {', '.join([*details, 'tickets'])} {team.hours or 'at any time'}")
     lines += [f"  starts on {local_time(world, 0):%a %F %T %z} in {world.time_zone}"] if world.teams else []
     settings = [f"{world.locations} location(s)", world.escalation and f"escalation after {world.escalation} s"]
+    settings += [world.has_traffic and f"scrapes every {world.scrape_every} s"]
     lines.append("  " + ", ".join(filter(None, [*settings, world.is_shorthand and "notify under each service"])))
     until = max((each.at for each in violations), default=world.seconds) if most else world.seconds
     messages = [(each.at, f"    {each}") for each in read_messages(record) if each.at <= until]
@@ -108,4 +109,5 @@ def _describe(service: Service) -> str:
     details += [service.addresses > 1 and f"{service.addresses} addresses", service.gives_up and "repeats no ping"]
     details += [service.quorum and f"quorum {service.quorum}"]
     details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
+    details += [service.traffic and str(service.traffic), not service.has_checks and "no checks"]
     return f"{service.name}: {', '.join(filter(None, details))}"

@@ -5,6 +5,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from tests.worlds.traffic.model import Traffic
+
 KINDS = ("webhook", "slack", "pagerduty", "alertmanager")
 PAGERS = ("pagerduty", "alertmanager")
 FALLBACK_SECONDS = 20
@@ -18,6 +20,8 @@ UNOWNED = "nobody"
 FIRST_TARGET, EXTRA_CHECK = "", "extra"
 """A *target* is one check at one address. The first fails in each outage of its service."""
 HTTP_PORT = 80
+RENAMED = "-renamed"
+"""A rename appends this to a service's name. The record and the oracle keep the first name."""
 OBJECTIVE = 0.8
 """The uptime by which a world's record is judged. It is low, so that a few minutes with an outage may meet it."""
 
@@ -32,6 +36,7 @@ class Service:
     A service without an extra check may have several ``addresses``. They differ in their port. If it
     ``has_zones``, the first is in ``az1``, the second in ``az2``, and so on.
     A job that ``gives_up`` does not repeat a ping that the engine has not taken.
+    A service with ``traffic`` has real requests, and may do without checks.
     """
 
     name: str
@@ -53,6 +58,8 @@ class Service:
     addresses: int = 1
     has_zones: bool = False
     gives_up: bool = False
+    traffic: Traffic | None = None
+    has_checks: bool = True
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -130,6 +137,9 @@ class Event:
 
     An outage may spare the extra check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
     planned probes: ``one_in`` has that number for each location. A ``move`` gives its service to another ``team``.
+
+    A ``share`` of the real requests may fail, perhaps only in one ``part`` or at one ``host``. The ``sources`` count
+    that, and retries multiply the requests by ``storm``. A silence may name a ``part`` too.
     """
 
     at: float
@@ -150,11 +160,20 @@ class Event:
     spared_addresses: int = 0
     one_in: tuple[int, ...] = ()
     team: str = ""
+    share: float = 0.0
+    sources: tuple[str, ...] = ()
+    part: str = ""
+    host: str = ""
+    storm: int = 1
 
     @property
     def end(self) -> float:
         """The time at which it is over."""
         return self.at + self.seconds
+
+    def concerns(self, source: str, host: str) -> bool:
+        """Return whether it happens to the counters of this server or client."""
+        return source in self.sources and self.host in ("", host)
 
     def failing_targets(self, service: Service) -> tuple[str, ...]:
         """Return the targets that fail in this outage of a service."""
@@ -172,6 +191,11 @@ class Event:
         text = STORY[self.kind].format(
             self.subject or "the engine", f"{self.seconds:.0f} s", self.period, self.location
         )
+        text += f": {100 * self.share:g} %" if self.share else ""
+        text += f", only {self.part}" if self.part else ""
+        text += f", at the {' and '.join(self.sources)}" if self.sources else ""
+        text += f", only {self.host}" if self.host else ""
+        text += f", with {self.storm} times the requests" if self.storm > 1 else ""
         text += f" to team {self.team}" if self.team else ""
         text += ", but not its extra check" if self.spares_extra_check else ""
         text += f", but not at {self.spared_addresses} of its addresses" if self.spared_addresses else ""
@@ -192,6 +216,10 @@ STORY = {
     "stuck": "a run of {} starts, and takes {}",
     "busy": "{} answers 503 with Retry-After for {}",
     "cut": "{3} cannot reach {0} for {1}",
+    "requests_fail": "requests to {} fail for {}",
+    "idle": "{} gets no real requests for {}",
+    "unreadable": "the counters of {} cannot be read for {}",
+    "reset": "the counters of {} are away for {}, and start again from zero",
     "503": "{} answers 503 for {}",
     "429": "{} answers 429 with Retry-After for {}",
     "404": "{} rejects everything with 404 for {}",
@@ -213,6 +241,7 @@ STORY = {
     "remove": "a reload removes {}",
     "change": "a reload changes {}",
     "move": "a reload moves {}",
+    "rename": "a reload renames {}",
     "kill": "{} is killed, and away for {}",
     "restart": "{} is stopped, and away for {}",
     "pause": "{} is paused for {}",
@@ -230,11 +259,13 @@ API_FAILURES = ("api_hang", "api_500", "api_429")
 API_TROUBLES = (*API_FAILURES, "api_slow")
 CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
+TRAFFIC_CONDITIONS = ("requests_fail", "idle", "unreadable", "reset")
+"""The states of real requests and of their counters. They may overlap."""
 MUTES = ("silence", "maintenance")
 INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
 OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute")
 """What people do in fivenines."""
-RELOADS = ("add", "remove", "change", "move")
+RELOADS = ("add", "remove", "change", "move", "rename")
 PAUSES = ("pause", "throttle")
 CLOCK_STEPS = ("clock", "clock_ahead")
 
@@ -244,7 +275,7 @@ class World:
     """One world. ``escalation`` is the seconds after which the destination ``manager`` is paged, if it exists.
 
     With ``is_shorthand``, each service names its team's addresses under its own ``notify``. With ``teams``, it
-    names its team instead. ``epoch`` is the time of day at the start.
+    names its team instead. ``epoch`` is the time of day at the start. Counters are read every ``scrape_every``.
     """
 
     services: tuple[Service, ...]
@@ -258,6 +289,12 @@ class World:
     teams: tuple[Team, ...] = ()
     time_zone: str = "UTC"
     epoch: float = EPOCH
+    scrape_every: int = 2
+
+    @property
+    def has_traffic(self) -> bool:
+        """True if the requests of any service are counted."""
+        return any(service.traffic for service in self.services)
 
     def service(self, name: str) -> Service:
         """Return a service."""
@@ -343,8 +380,19 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
     path = folder / "fivenines.yaml"
     canary = {"zones": zones, "hosts_per_zone": 1, "path_hops": _zones_of_addresses(configured, zones)}
     content = {"services": services, "canary": canary, "cfa": cfa, "time_zone": world.time_zone}
+    content["collector"] = {"scrape_interval_seconds": world.scrape_every}
+    for event in edits:
+        if event.kind == "rename":
+            _rename(services, event.subject)
     path.write_text(json.dumps(content | ({"teams": teams} if teams else {})))
     return path
+
+
+def _rename(services: dict[str, dict], name: str) -> None:
+    services[name + RENAMED] = services.pop(name) | {"was": name}
+    for settings in services.values():
+        if settings.get("needs") == name:
+            settings["needs"] = name + RENAMED
 
 
 def _zones_of_addresses(services: list[Service], zones: list[str]) -> list[dict]:
@@ -369,6 +417,10 @@ def _service_settings(service: Service, revision: int) -> dict:
         timing = {"every": f"{service.every}s", "grace": f"{JOB_GRACE_SECONDS}s"}
         settings |= {"objective": 0.9999 - revision / 1e6}
         return settings | {"heartbeat": timing | {"token": f"token-of-the-job-{service.name}"}}
+    settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
+    settings |= service.traffic.settings(service.name) if service.traffic else {}
+    if not service.has_checks:
+        return settings
     url = f"http://{service.address}/{service.name}"
     options = {} if service.retries is None else {"retries": service.retries}
     options |= {"headers": {"X-Revision": str(revision)}} if revision else {}
@@ -376,7 +428,6 @@ def _service_settings(service: Service, revision: int) -> dict:
     urls = [url, f"{url}/{EXTRA_CHECK}"] if service.has_extra_check else [url]
     checks = [{"post" if service.writes else "get": each} | options for each in urls]
     checks += [{"get": f"{url}/healthy", "every": f"{service.healthy_every}s"}] if service.healthy_every else []
-    settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
     settings |= {"quorum": service.quorum} if service.quorum else {}
     return settings | {"checks": checks, "every": f"{service.every}s", "within": f"{service.within}s"}
 

@@ -1,0 +1,60 @@
+"""Judge a world with traffic by the five promises. Nothing here knows how fivenines works inside."""
+
+from collections.abc import Iterator
+
+from tests.worlds.oracle import Verdict
+from tests.worlds.record import Record
+from tests.worlds.traffic.all_clears import wrong_all_clears
+from tests.worlds.traffic.downtime import wrong_downtime
+from tests.worlds.traffic.needless import needless_messages
+from tests.worlds.traffic.owed import foreign_acknowledgements, missing_messages
+from tests.worlds.traffic.true_words import untrue_words
+from tests.worlds.traffic.truth import TrafficTruth
+from tests.worlds.truth import Violation
+from tests.worlds.world import Destination
+
+TRAFFIC_RULES = (
+    # Pages and tickets.
+    *("named", "paged_by_traffic", "paged_by_checks", "paged_after_mute", "paged_for_another_failure"),
+    *("paged_when_worse", "stays_down", "outlasts_cause", "lone_client_ticket"),
+    # Independence.
+    *("paged_beside_another_service", "paged_beside_silenced_part", "own_acknowledgement"),
+    # All-clears.
+    *("all_clear", "false_all_clear", "no_all_clear_while_unreadable", "no_all_clear_while_idle"),
+    # Needless messages.
+    *("one_page", "needless_healthy", "needless_lone_client", "needless_muted", "needless_blip"),
+    *("needless_follower", "needless_return", "needless_recovered"),
+    # The words of messages.
+    *("true_start", "true_end", "true_duration"),
+    # Downtime.
+    *("missing_downtime", "false_downtime", "charged_once", "excluded_downtime", "lone_client_downtime", "uptime_from"),
+)
+"""Every rule, apart from ``no_exception``, which every world tests."""
+
+
+def judge_traffic(record: Record) -> list[Violation]:
+    """Return the broken promises, earliest first."""
+    return examine_traffic(record).violations
+
+
+def examine_traffic(record: Record) -> Verdict:
+    """Apply every rule."""
+    truth = TrafficTruth(record)
+    violations = [Violation(record.world.seconds, "no_exception", error) for error in record.errors[:1]]
+    for service in record.world.services:
+        violations += wrong_downtime(truth, service)
+    for destination in record.world.destinations:
+        violations += _wrong_at(truth, destination)
+    return Verdict(sorted(set(violations)), truth.tested, truth.allowed)
+
+
+def _wrong_at(truth: TrafficTruth, destination: Destination) -> Iterator[Violation]:
+    for service in filter(destination.serves, truth.world.services):
+        for failure in truth.faults(service.name):
+            yield from missing_messages(truth, destination, failure)
+    yield from foreign_acknowledgements(truth, destination)
+    yield from wrong_all_clears(truth, destination)
+    yield from needless_messages(truth, destination)
+    if destination.kind != "alertmanager":  # it gets old texts again, and several in one group
+        for message in truth.messages[destination.name]:
+            yield from untrue_words(truth, message)
