@@ -26,10 +26,11 @@ from dashboards.config import ConsoleConfig, GrafanaConfig
 from fivenines.config.backup import Backup
 from fivenines.config.capacity import capacity_problem
 from fivenines.config.check_locations import check_locations, endpoint_locations
+from fivenines.config.counters import shared_host_problems
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
-from fivenines.config.inventory import alert_problems, build_inventory
+from fivenines.config.inventory import alert_problems, build_inventory, uptime_problems
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.misfits import misfit_settings, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
@@ -293,11 +294,13 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield the problems that concern several services: their teams, reports and renames, and too many of them."""
+    """Yield the problems that concern several services: their teams, reports, renames, hosts and number."""
     problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
+    for service, message in shared_host_problems(config.collector.customers):
+        yield _error(("services", service, "clients", "hosts"), message)
     if problem := capacity_problem(config.canary, config.cfa.inventory):
         yield _error(("services",) if config.services else ("canary", "checks"), problem)
 
@@ -305,7 +308,9 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
 def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems of the alert settings in the form of pydantic's errors, located where the user wrote them."""
     has_store = any(not endpoint.service for endpoint in config.canary.endpoints)
-    for service, key, message in alert_problems(config.cfa.alerts, config.cfa.inventory.services, has_store=has_store):
+    inventory = config.cfa.inventory
+    problems = alert_problems(config.cfa.alerts, inventory.services, has_store=has_store)
+    for service, key, message in (*problems, *uptime_problems(inventory)):
         is_shorthand = getattr(config.services.get(service), key, None)
         location = ("services", service) if is_shorthand else ("cfa", "alerts", "services", service)
         yield _error((*location, key), message)
@@ -315,6 +320,7 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the latency limits that must be standard bounds, because more than checks is measured against them."""
     probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
     probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
+    probed -= config.collector.customers.service_hosts.keys()
     for table, objective in config.cfa.objectives.slow.items():
         try:
             if table not in probed:
