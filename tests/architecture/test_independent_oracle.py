@@ -16,16 +16,16 @@ def imports(path: Path) -> set[str]:
 
 def test_the_oracle_imports_nothing_of_fivenines() -> None:
     """Directly or through another module, it uses only the standard library."""
-    waiting, seen = {"tests.worlds.oracle"}, set()
+    waiting, seen = {"tests.worlds.oracle", "tests.worlds.traffic.oracle"}, set()
     while waiting:
         seen.add(name := waiting.pop())
         if name.startswith("tests.worlds."):
-            waiting |= imports(WORLDS / f"{name.rpartition('.')[2]}.py") - seen
+            waiting |= imports(WORLDS / f"{name.removeprefix('tests.worlds.').replace('.', '/')}.py") - seen
     outside = {name.split(".")[0] for name in seen if not name.startswith("tests.worlds.")}
     assert outside <= sys.stdlib_module_names
 
 
 def test_one_module_of_the_worlds_touches_the_alarm_engine() -> None:
     """The worlds then run on any engine that keeps that module's few entry points."""
-    touching = [path.name for path in WORLDS.glob("*.py") if any(name.split(".")[0] == "cfa" for name in imports(path))]
+    touching = [path.name for path in WORLDS.rglob("*.py") if any(name.split(".")[0] == "cfa" for name in imports(path))]
     assert touching == ["engine.py"]

@@ -7,14 +7,15 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from tests.worlds.allowances import Allowance
-from tests.worlds.ci_seeds import CI_SHARDS
-from tests.worlds.coverage import choose_shards, situations, worlds_by_rule
-from tests.worlds.oracle import examine
+from tests.worlds.ci_seeds import CI_SHARDS, CI_TRAFFIC_SEEDS
+from tests.worlds.coverage import RULES, cheapest_cover, choose_shards, situations, worlds_by_rule
+from tests.worlds.oracle import Verdict, examine
 from tests.worlds.play import play
 from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
-from tests.worlds.search import PROMISES, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
+from tests.worlds.search import PROMISES, TRAFFIC, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
 from tests.worlds.sharpness import measure
 from tests.worlds.stories import shrink, tell
+from tests.worlds.traffic.oracle import TRAFFIC_RULES, examine_traffic
 
 
 def main() -> int:
@@ -33,9 +34,9 @@ def main() -> int:
     if options.seed is not None:
         return _tell(options.seed, trial)
     if options.measure:
-        return _measure(seeds)
+        return _measure_traffic(seeds) if trial is TRAFFIC else _measure(seeds)
     if options.choose:
-        return _choose(seeds)
+        return _choose_traffic(seeds) if trial is TRAFFIC else _choose(seeds)
     return _search(seeds, trial, options.jobs)
 
 
@@ -82,10 +83,11 @@ def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
 
 def _play_as_ci(jobs: int) -> int:
     seeds = [seed for shard in CI_SHARDS for seed in shard]
-    for seed, violations in search(seeds, jobs=jobs):
-        if violations:
-            _say(f"seed {seed} breaks {violations[0].rule}: {violations[0].text}\nsee: {command_for(seed)}")
-            return 1
+    for trial, chosen in ((PROMISES, seeds), (TRAFFIC, CI_TRAFFIC_SEEDS)):
+        for seed, violations in search(chosen, trial, jobs=jobs):
+            if violations:
+                _say(f"seed {seed} breaks {violations[0].rule}: {violations[0].text}\nsee: {command_for(seed, trial)}")
+                return 1
     for name in saved_names():
         saved = load(name)
         violations = TRIALS[saved.trial].judge(play(saved.world))
@@ -93,7 +95,8 @@ def _play_as_ci(jobs: int) -> int:
             found, expected = (", ".join(each) or "nothing" for each in (what_breaks(violations), saved.breaks))
             _say(f"{name} breaks {found} instead of {expected}\nsee: python -m tests.worlds --saved {name}")
             return 1
-    _say(f"{len(seeds)} seeds and {len(saved_names())} saved worlds, of which none broke a promise")
+    played = len(seeds) + len(CI_TRAFFIC_SEEDS)
+    _say(f"{played} seeds and {len(saved_names())} saved worlds, of which none broke a promise")
     return 0
 
 
@@ -126,18 +129,26 @@ def _save(seed: int, trial: Trial, name: str) -> int:
 
 def _measure(seeds: Sequence[int]) -> int:
     records = [play(PROMISES.generate(seed)) for seed in seeds]
-    verdicts = [examine(record) for record in records]
-    _say(f"Of {len(seeds)} worlds, so many test each rule:")
-    for rule, count in worlds_by_rule(verdicts).most_common():
+    _count_uses([examine(record) for record in records], RULES)
+    _say("\nThe oracle notices so much damage:")
+    for name, score in measure(records).items():
+        _say(f"{score.noticed:6} of {score.done:<5} {name}")
+    return 0
+
+
+def _measure_traffic(seeds: Sequence[int]) -> int:
+    _count_uses([examine_traffic(play(TRAFFIC.generate(seed))) for seed in seeds], TRAFFIC_RULES)
+    return 0
+
+
+def _count_uses(verdicts: list[Verdict], rules: Sequence[str]) -> None:
+    _say(f"Of {len(verdicts)} worlds, so many test each rule:")
+    for rule, count in worlds_by_rule(verdicts, rules).most_common():
         _say(f"{count:6}  {rule}")
     _say("\nSo many use each allowance, apart from the fixed margins:")
     for allowance in Allowance:
         if not allowance.seconds:
             _say(f"{sum(allowance in verdict.allowed for verdict in verdicts):6}  {allowance.reason}")
-    _say("\nThe oracle notices so much damage:")
-    for name, score in measure(records).items():
-        _say(f"{score.noticed:6} of {score.done:<5} {name}")
-    return 0
 
 
 def _choose(seeds: Sequence[int]) -> int:
@@ -148,6 +159,16 @@ def _choose(seeds: Sequence[int]) -> int:
         costs[seed] = time.process_time() - began
         found[seed] = situations(record, examine(record))
     _say(f"For ci_seeds.py: {choose_shards(found, costs, size=len(CI_SHARDS[0]))}")
+    return 0
+
+
+def _choose_traffic(seeds: Sequence[int]) -> int:
+    rules, costs = {}, {}
+    for seed in seeds:
+        began = time.process_time()
+        rules[seed] = set(examine_traffic(play(TRAFFIC.generate(seed))).tested)
+        costs[seed] = time.process_time() - began
+    _say(f"For ci_seeds.py: {cheapest_cover(rules, costs)}")
     return 0
 
 

@@ -14,3 +14,6 @@ CI_SHARDS = (
         949, 976, 989, 998,
     ),
 )  # fmt: skip
+
+CI_TRAFFIC_SEEDS = (0,)
+"""Together they test every rule about traffic. ``python -m tests.worlds --traffic --choose --seeds 200`` picks them."""

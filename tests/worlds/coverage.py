@@ -37,9 +37,9 @@ RULES = (
 Situation = tuple[str, ...]
 
 
-def worlds_by_rule(verdicts: Iterable[Verdict]) -> Counter[str]:
+def worlds_by_rule(verdicts: Iterable[Verdict], rules: Iterable[str] = RULES) -> Counter[str]:
     """Return in how many worlds each rule was tested."""
-    counts = Counter(dict.fromkeys(RULES, 0))
+    counts = Counter(dict.fromkeys(rules, 0))
     for verdict in verdicts:
         counts.update(verdict.tested.keys())
     return counts
@@ -82,3 +82,14 @@ def choose_shards(found: Mapping[int, set[Situation]], costs: Mapping[int, float
         shard.append(best)
         seen.update(left.pop(best))
     return [sorted(shard) for shard in shards]
+
+
+def cheapest_cover(rules: Mapping[int, set[str]], costs: Mapping[int, float]) -> list[int]:
+    """Return a few cheap seeds that together test each of the rules that any seed tests."""
+    lacking = set().union(*rules.values())
+    chosen = []
+    while lacking:
+        best = max(rules, key=lambda seed: len(rules[seed] & lacking) / costs[seed])
+        chosen.append(best)
+        lacking -= rules[best]
+    return sorted(chosen)

@@ -44,5 +44,5 @@ def test_most_damage_to_generated_worlds_is_noticed():
 
 @pytest.mark.parametrize("allowance", Allowance, ids=lambda allowance: allowance.name)
 def test_a_rule_uses_each_allowance(allowance):
-    rules = [path.read_text() for path in Path(__file__).parent.glob("*.py") if not path.name.startswith("test_")]
+    rules = [path.read_text() for path in Path(__file__).parent.rglob("*.py") if not path.name.startswith("test_")]
     assert any(f"Allowance.{allowance.name}" in text for text in rules)
