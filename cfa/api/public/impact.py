@@ -31,13 +31,14 @@ class Impact:
 
     ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
     failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
-    ``is_planned`` is true if it fails now within maintenance.
+    ``is_planned`` is true if it fails now within maintenance, and ``is_of_traffic`` if real requests show it.
     """
 
     service: str
     is_outage: bool
     is_open: bool
     is_planned: bool = False
+    is_of_traffic: bool = False
     unplanned: Sequence[Failure] = ()
 
     @property
@@ -92,7 +93,14 @@ def impact_of(
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
-    return Impact(service=service, is_outage=is_outage, is_open=is_open, is_planned=is_planned, unplanned=unplanned)
+    return Impact(
+        service=service,
+        is_outage=is_outage,
+        is_open=is_open,
+        is_planned=is_planned,
+        is_of_traffic=bool(part and part.traffic),
+        unplanned=unplanned,
+    )
 
 
 def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:
@@ -119,15 +127,19 @@ def _failures(
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
         return [Failure(*span) for span in subtract(unplanned, pauses)]
     spans: list[Span] = []
-    for stretch in timeline.stretches(rows[0].began_at, rows[-1].ended_at):
+    for stretch in timeline.outage_stretches(rows[0].began_at, rows[-1].ended_at):
         insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
     spans = subtract(spans, planned)
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
-    return [
-        Failure(since, until, timeline.uptime(since, min(until, at + 1), 1.0).downtime_seconds)
-        for since, until in spans
-    ]
+    return [Failure(since, until, _outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
+
+
+def _outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:
+    """Return the downtime of the outages in a time, or None if it was not watched."""
+    if not clip(timeline.watched, start, end):
+        return None
+    return round(sum((stretch.seconds for stretch in timeline.outage_stretches(start, end)), 0.0), 3)
 
 
 def _has_muted(window: Window, incident: Incident) -> bool:
