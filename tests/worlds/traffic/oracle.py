@@ -25,7 +25,8 @@ TRAFFIC_RULES = (
     *("one_page", "needless_healthy", "needless_lone_client", "needless_muted", "needless_blip"),
     *("needless_follower", "needless_return", "needless_recovered"),
     # The words of messages.
-    *("true_start", "true_end", "true_duration"),
+    *("true_start", "true_end", "true_duration", "true_cost"),
+    *("true_source", "true_healthy_source", "true_share", "true_part", "true_zone"),
     # Downtime.
     *("missing_downtime", "false_downtime", "charged_once", "excluded_downtime", "lone_client_downtime", "uptime_from"),
 )
