@@ -77,5 +77,8 @@ class Allowance(Enum):
     COUNT_ACROSS_A_WINDOW = "A count does not say on which side of a window's edge its requests failed."
     UNCOUNTED_REQUESTS = "A restart loses the requests since the last sample, and unread time is not watched."
     STORM_IN_A_COUNT = "Retries outweigh the good requests in the counts in which their storm begins and ends."
+    COUNT_BEFORE_A_PAUSE = "The last count before requests stop does not say when in its time they did."
+    STAGGERED_SOURCES = "Two sources spread the ends of a failure over different counts, and the worse one is charged."
+    SMALL_PART_RECOVERS = "A part with few requests takes long to show that it no longer fails."
     SHARED_PAGE = "Failures share a page if the counts cannot show that they began more than ten seconds apart."
     FAINT_FAILURE = "A failure of under 1 % of the requests has no start or end that stands out from the background."

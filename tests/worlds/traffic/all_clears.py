@@ -3,12 +3,15 @@
 from collections.abc import Iterator
 
 from tests.worlds.allowances import Allowance
+from tests.worlds.traffic.model import PARTS
 from tests.worlds.traffic.truth import Failure, TrafficTruth
 from tests.worlds.truth import HOLD, Belief, Violation
 from tests.worlds.world import Destination
 
 EXPECTED_FAILURES = 10
 """A partial failure is over once so many failures have not come."""
+GOOD_REQUESTS = 140
+"""So many show that not even one in thirty still fails."""
 IDLE_SECONDS = 300.0
 """An alert ends, without an all-clear, after so long without a request."""
 
@@ -18,12 +21,26 @@ def recovery_deadline(truth: TrafficTruth, failure: Failure) -> float:
     service = failure.service
     pauses = truth.world.happenings(("idle",), service.name)
     since = max([failure.end, *(each.end for each in pauses)])
-    seconds = max(Allowance.HEALTHY_COUNTS.seconds, failure.seconds_for(EXPECTED_FAILURES))
+    seconds = Allowance.HEALTHY_COUNTS.seconds
+    if truth.allows(Allowance.SMALL_PART_RECOVERS, _seconds_to_show_recovery(failure) > seconds):
+        seconds = _seconds_to_show_recovery(failure)
     # The count in which the failure ends shows no recovery yet.
     seconds += truth.sample_seconds(service)
     if truth.allows(Allowance.WATCHED_RETURN, truth.is_recurrence(failure)):
         seconds += HOLD
     return truth.deadline(failure, since, seconds, mutes=[])
+
+
+def _seconds_to_show_recovery(failure: Failure) -> float:
+    """Return how long the smallest part that must show its own recovery takes to make enough requests."""
+    if failure.is_of_checks:
+        return 0.0
+    traffic = failure.service.traffic
+    weight = PARTS.get(failure.part, 1.0)
+    if traffic.label and not failure.part and not failure.is_wide:  # by chance, any part may stand out
+        weight = min(PARTS.values())
+    requests = max(GOOD_REQUESTS, EXPECTED_FAILURES / failure.part_share)
+    return requests / (weight * traffic.rate)
 
 
 def wrong_all_clears(truth: TrafficTruth, destination: Destination) -> Iterator[Violation]:

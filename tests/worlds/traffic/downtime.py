@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tests.worlds.allowances import Allowance
 from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS
-from tests.worlds.traffic.truth import Failure, Span, TrafficTruth
+from tests.worlds.traffic.truth import ALLOWED_SHARE, Failure, Span, TrafficTruth
 from tests.worlds.truth import Violation
 from tests.worlds.world import Service
 
@@ -53,7 +53,7 @@ def downtime_bounds(truth: TrafficTruth, service: Service) -> tuple[float, float
     perhaps_excluded = [_widened(each, sample) for each in excluded + _excluded(truth, service.needs)]
     least = _sum_outside(shares, gaps + perhaps_excluded)
     most = _sum_outside(shares, [_widened(each, -sample) for each in excluded])
-    most += sum(_overweight_of_storm(truth, each) for each in failures)
+    most += sum(_overweight_of_storm(truth, each) + _overhang(truth, each) for each in failures)
     margin = Allowance.SMALL_DOWNTIME.seconds + sum(service.every for each in failures if each.is_of_checks)
     return least - max(TOLERANCE * least, margin), most + max(TOLERANCE * most, margin)
 
@@ -61,8 +61,8 @@ def downtime_bounds(truth: TrafficTruth, service: Service) -> tuple[float, float
 def _failed_share(truth: TrafficTruth, failures: list[Failure], second: int) -> float:
     """Return the share that failed in a second, by the worst source. Without a request, it is the probability."""
     ongoing = [each for each in failures if each.at <= second < each.end]
-    if not ongoing:
-        return 0.0
+    if all(each.share <= ALLOWED_SHARE for each in ongoing):  # the log may also hold a lone client's failures
+        return sum(each.share for each in ongoing)
     if any(each.is_of_checks for each in ongoing):
         return 1.0
     by_source = truth.record.counts[ongoing[0].service.name]
@@ -73,12 +73,26 @@ def _failed_share(truth: TrafficTruth, failures: list[Failure], second: int) -> 
 
 def _overweight_of_storm(truth: TrafficTruth, failure: Failure) -> float:
     """Return what the two counts at the ends of a retry storm can add, unless checks show when it began and ended."""
-    is_timed_by_checks = any(each.is_of_checks and each.at == failure.at for each in truth.faults(failure.service.name))
-    if not truth.allows(Allowance.STORM_IN_A_COUNT, failure.storm > 1 and not is_timed_by_checks):
+    if not truth.allows(Allowance.STORM_IN_A_COUNT, failure.storm > 1 and not _is_timed_by_checks(truth, failure)):
         return 0.0
     # Its share of a count's requests exceeds its share of that count's time by at most this.
     excess = (failure.storm**0.5 - 1) / (failure.storm**0.5 + 1)
     return failure.share * excess * sum(truth.blur(failure.service, at) for at in (failure.at, failure.end))
+
+
+def _overhang(truth: TrafficTruth, failure: Failure) -> float:
+    """Return what is added because a count's failures are spread over all the time that it covers."""
+    one_count = failure.share * truth.sample_seconds(failure.service)
+    pauses = truth.world.happenings(("idle",), failure.service.name)
+    if truth.allows(Allowance.COUNT_BEFORE_A_PAUSE, any(each.at == failure.end for each in pauses)):
+        return one_count
+    if truth.allows(Allowance.STAGGERED_SOURCES, len(failure.sources) > 1 and not _is_timed_by_checks(truth, failure)):
+        return one_count / 2
+    return 0.0
+
+
+def _is_timed_by_checks(truth: TrafficTruth, failure: Failure) -> bool:
+    return any(each.is_of_checks and each.at == failure.at for each in truth.faults(failure.service.name))
 
 
 def _excluded(truth: TrafficTruth, name: str | None) -> list[Span]:

@@ -23,6 +23,8 @@ def missing_messages(truth: TrafficTruth, destination: Destination, failure: Fai
     ongoing = [each for each in truth.faults(name) if each.at < failure.at < each.end]
     pages = truth.pages_about(name, destination, until=failure.at)
     due = truth.page_deadline(failure)
+    if truth.allows(Allowance.SHARED_PAGE, not ongoing and _may_share_a_page(truth, destination, failure)):
+        return
     if causes := truth.causes_of(failure):
         over_at = max(max(each.end + OUTLASTS_AFTER, recovery_deadline(truth, each)) for each in causes)
         yield from _woken(truth, destination, failure, "outlasts_cause", truth.page_deadline(failure, over_at))
@@ -32,7 +34,7 @@ def missing_messages(truth: TrafficTruth, destination: Destination, failure: Fai
     elif truth.is_recurrence(failure):
         due = truth.deadline(failure, failure.at, STAYS_DOWN + failure.wait, truth.possible_mutes(failure))
         yield from _woken(truth, destination, failure, "stays_down", due)
-    elif not truth.allows(Allowance.SHARED_PAGE, _may_share_a_page(truth, destination, failure)):
+    else:
         yield from _woken(truth, destination, failure, _rule_for_first_page(truth, failure), due)
 
 

@@ -1,0 +1,26 @@
+about: The retries in a blip of the checks add no downtime.
+trial: traffic
+breaks: [charged_once]
+world:
+  services:
+  - name: oak
+    page_after: 60
+    traffic:
+      sources: [servers, clients]
+      label: tenant
+  destinations:
+  - {name: red-other, kind: slack}
+  events:
+  - at: 80
+    kind: requests_fail
+    subject: oak
+    seconds: 20
+    share: 1.0
+    sources: [servers, clients]
+    storm: 5
+  seconds: 423
+  seed: 63
+  teams:
+  - {name: red}
+  epoch: 1795424424.0
+  scrape_every: 15

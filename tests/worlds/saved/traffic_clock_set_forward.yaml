@@ -1,0 +1,29 @@
+about: A step of the clock in an outage adds no downtime.
+trial: traffic
+breaks: [false_downtime]
+world:
+  services:
+  - name: oak
+    traffic:
+      rate: 1000
+      sources: [servers, clients]
+      servers: 3
+      clients: 3
+      label: route
+    has_checks: false
+  destinations:
+  - {name: red-other, kind: slack}
+  events:
+  - at: 40
+    kind: requests_fail
+    subject: oak
+    seconds: 114
+    share: 1.0
+    sources: [clients]
+  - {at: 53, kind: clock_ahead, seconds: 600}
+  seconds: 783
+  seed: 25
+  teams:
+  - {name: red}
+  epoch: 1795424629.0
+  scrape_every: 5
