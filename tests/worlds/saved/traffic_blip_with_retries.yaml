@@ -11,14 +11,15 @@ world:
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - at: 80
+  - {at: 80, kind: error, subject: oak, seconds: 20}
+  - at: 80.0
     kind: requests_fail
     subject: oak
-    seconds: 20
+    seconds: 20.0
     share: 1.0
     sources: [servers, clients]
     storm: 5
-  seconds: 423
+  seconds: 423.0
   seed: 63
   teams:
   - {name: red}

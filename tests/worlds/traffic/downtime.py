@@ -47,7 +47,7 @@ def downtime_bounds(truth: TrafficTruth, service: Service) -> tuple[float, float
     shares = [_failed_share(truth, failures, second) for second in range(int(truth.world.seconds))]
     sample = truth.sample_seconds(service)
     excluded = _excluded(truth, service.name)
-    gaps = [_widened(gap, truth.source_delay(service)) for gap in truth.gaps(service)]
+    gaps = [_widened(gap, truth.source_delay(service)) for gap in _lossy_gaps(truth, service)]
     truth.allows(Allowance.UNCOUNTED_REQUESTS, gaps)
     truth.allows(Allowance.COUNT_ACROSS_A_WINDOW, excluded)
     perhaps_excluded = [_widened(each, sample) for each in excluded + _excluded(truth, service.needs)]
@@ -56,6 +56,17 @@ def downtime_bounds(truth: TrafficTruth, service: Service) -> tuple[float, float
     most += sum(_overweight_of_storm(truth, each) + _overhang(truth, each) for each in failures)
     margin = Allowance.SMALL_DOWNTIME.seconds + sum(service.every for each in failures if each.is_of_checks)
     return least - max(TOLERANCE * least, margin), most + max(TOLERANCE * most, margin)
+
+
+def _lossy_gaps(truth: TrafficTruth, service: Service) -> list[Span]:
+    """Return the gaps that may lose downtime. After a mere delay, a metrics page still has every request."""
+    sources = {source for each in truth.faults(service.name) for source in each.sources}
+    gaps = truth.gaps(service, sources)
+    is_charged_by_counts = sources - {CHECKS} and not service.traffic.uptime_from
+    if service.traffic.prometheus_every or not is_charged_by_counts or _excluded(truth, service.name):
+        return gaps
+    delays = [Span(each.at, each.end) for each in truth.world.events if each.kind in ("pause", "unreadable")]
+    return [] if all(gap in delays for gap in gaps) else gaps
 
 
 def _failed_share(truth: TrafficTruth, failures: list[Failure], second: int) -> float:

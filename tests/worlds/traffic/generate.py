@@ -200,7 +200,8 @@ def _a_needed_service_fails(draft: Draft) -> None:
         draft.fail(draft.start + draft.long, draft.long, 0.6)
         return
     draft.go_down(draft.start, draft.long, NEIGHBOUR)
-    draft.fail(draft.start + 2, draft.pick(1, 1, 3) * draft.long, draft.pick(0.3, 1.0))
+    later = draft.pick(2, 2, draft.long // 2)
+    draft.fail(draft.start + later, draft.pick(1, 1, 3) * draft.long - later, draft.pick(0.3, 1.0))
 
 
 def _counters_vanish(draft: Draft) -> None:

@@ -1,5 +1,6 @@
 """What really failed in a world with traffic, and when fivenines could know it."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
 from typing import NamedTuple
@@ -7,7 +8,7 @@ from typing import NamedTuple
 from tests.worlds.allowances import Allowance
 from tests.worlds.messages import Message
 from tests.worlds.record import Act, Record
-from tests.worlds.traffic.model import CHECKS, SMALL_CLIENT
+from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS, SMALL_CLIENT
 from tests.worlds.truth import ENGINE_ABSENCES, SLACK, Truth
 from tests.worlds.world import CLOCK_STEPS, MUTES, Destination, Event, Service
 
@@ -129,9 +130,10 @@ class TrafficTruth(Truth):
             return service.every + 2 * service.within + SLACK
         return 2 * TICK + self.source_delay(service) + SLACK
 
-    def gaps(self, service: Service) -> list[Span]:
-        """Return the times in which some of a service's counters were not read, or not by one clock."""
+    def gaps(self, service: Service, sources: Iterable[str] = (SERVERS, CLIENTS)) -> list[Span]:
+        """Return the times in which some of these sources' counters were not read, or not by one clock."""
         events = self.world.happenings(("unreadable", "reset"), service.name)
+        events = [each for each in events if set(each.sources).intersection(sources)]
         events += self.world.happenings(ENGINE_ABSENCES, "centre")
         gaps = [Span(each.at, each.end) for each in events]
         # A rename restarts the collector.
@@ -150,10 +152,7 @@ class TrafficTruth(Truth):
         """Return when a message is due that takes so many seconds of counts, after all that stands in its way."""
         notice = self.seconds_to_notice(failure)
         holds = [Span(act.at, act.end) for act in self.record.acts if act.kind in (*ENGINE_ABSENCES, "reload")]
-        gaps = self.gaps(failure.service)
-        if failure.is_of_checks:
-            unread = self.world.happenings(("unreadable", "reset"), failure.service.name)
-            gaps = [gap for gap in gaps if gap not in [(each.at, each.end) for each in unread]]
+        gaps = self.gaps(failure.service, failure.sources)
         sample = self.sample_seconds(failure.service)
         due = since + seconds + notice
         for span in sorted([*gaps, *holds, *mutes]):
