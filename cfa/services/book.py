@@ -29,6 +29,7 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
+_TRAFFIC = frozenset({SERVERS, *CLIENTS})
 DOWN_SHARE = 0.5
 """A service counts as down while at least this share of it fails.
 
@@ -161,9 +162,7 @@ class UptimeBook:
 
     def counts_traffic(self, service: str) -> bool:
         """Return whether a service has had real requests that count for its uptime."""
-        in_ledger = self.shares.services.get(service, ())
-        is_counted = SERVERS in in_ledger or any(source in in_ledger for source in CLIENTS)
-        has_traffic = is_counted or service in self._scraped
+        has_traffic = service in self._scraped or not _TRAFFIC.isdisjoint(self.shares.services.get(service, ()))
         return has_traffic and any(source != "checks" for source in self._sources_of(service))
 
     def _recorded_time(self, names: list[str]) -> list[Span]:
@@ -208,7 +207,8 @@ class UptimeBook:
         """
         names = self.inventory.renames.all_names(service)
         recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
-        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded)
+        # A single second is the trace of a pushed count that did not say what time it covers.
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded if until - since > 1)
         unrecorded = subtract(intervals_with_counts, recorded_intervals)
         return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
 

@@ -1,6 +1,6 @@
 """Track one ongoing failure of one or more tables: its start time, request counts and signs of recovery (pure).
 
-:mod:`cfa.detectors.counters.incidents` creates an alert when request counts show a failure. It then updates the alert
+:mod:`cfa.detectors.counters.tracker` creates an alert when request counts show a failure. It then updates the alert
 at each *tick*, the evaluation that runs every ten seconds.
 
 The alert lists what is failing as *rows* of the count arrays. A row is one table's reads or its writes.
@@ -166,7 +166,8 @@ class CounterAlert:
         parts = self.rows[counter_set.is_part[self.rows]]
         bad = tick.bad[parts]
         requests = bad if tick.good is None else bad + tick.good[parts]
-        return bool(np.any((bad >= MIN_CONFIRMING_FAILURES) & (bad >= requests * self.failure_ratio / 2)))
+        is_more_than_chance = bad >= np.clip(requests, 1, MIN_CONFIRMING_FAILURES)
+        return bool(np.any(is_more_than_chance & (bad >= requests * self.failure_ratio / 2)))
 
     def _record_failure_time(self, at: float) -> None:
         if at - self.failed_at > QUIET_SECONDS[0]:
