@@ -2,14 +2,21 @@
 
 import pytest
 
-from tests.worlds import planted_covering, planted_downtime, planted_evidence, planted_follow_ups, planted_words
+from tests.worlds import (
+    planted_covering,
+    planted_downtime,
+    planted_evidence,
+    planted_follow_ups,
+    planted_traffic,
+    planted_words,
+)
 from tests.worlds.planted import FAULTS, Fault, planted
 from tests.worlds.play import play
 from tests.worlds.saving import load
 from tests.worlds.search import TRIALS
 
 ALL_FAULTS = FAULTS | planted_evidence.FAULTS | planted_downtime.FAULTS | planted_follow_ups.FAULTS
-ALL_FAULTS |= planted_covering.FAULTS | planted_words.FAULTS
+ALL_FAULTS |= planted_covering.FAULTS | planted_words.FAULTS | planted_traffic.FAULTS
 
 
 @pytest.mark.proof(part="sharpness", ci=True)
