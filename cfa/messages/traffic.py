@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from cfa.messages.description import MAX_NAME_CHARS
 from cfa.messages.message import Fact
-from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.formatting import failed_percent, join_names
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.traffic import FailingTraffic
 
@@ -18,16 +18,16 @@ def how_requests_fail(traffic: FailingTraffic) -> str:
         return f"requests fail for the client {shorten(traffic.lone_client, MAX_NAME_CHARS)}"
     for part in traffic.worst_parts:
         if part.name == traffic.only_part:
-            return f"{percent(part.share)} of requests fail for {_label(traffic)} {shorten(part.name, MAX_NAME_CHARS)}"
-    return f"{percent(traffic.share)} of requests fail"
+            return f"{failed_percent(part.share)} of requests fail for {_label(traffic)} {shorten(part.name, MAX_NAME_CHARS)}"
+    return f"{failed_percent(traffic.share)} of requests fail"
 
 
 def who_sees_it(traffic: FailingTraffic) -> str:
     """Return a text such as ``20 % of all requests fail at the clients; servers and checks see nothing``."""
     worst, *others = traffic.sources
-    text = f"{percent(worst.share)} of all requests fail at the {worst.name}"
+    text = f"{failed_percent(worst.share)} of all requests fail at the {worst.name}"
     for other in others:
-        text += f" and {percent(other.share)} at the {other.name}"
+        text += f" and {failed_percent(other.share)} at the {other.name}"
     if traffic.healthy_sources:
         text += f"; {join_names(traffic.healthy_sources)} see nothing"
     return text
@@ -41,7 +41,7 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
     if places:
         yield Fact("Concentrated in", ", ".join(places))
     if traffic.worst_parts and not traffic.only_part:
-        parts = [f"{shorten(part.name, MAX_NAME_CHARS)} {percent(part.share)}" for part in traffic.worst_parts]
+        parts = [f"{shorten(part.name, MAX_NAME_CHARS)} {failed_percent(part.share)}" for part in traffic.worst_parts]
         yield Fact(f"Worst by {_label(traffic)}", ", ".join(parts))
 
 

@@ -33,6 +33,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.traffic import OTHER
 
 CHECKS = 0
 """A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
@@ -185,7 +186,9 @@ class LedgerShares:
 
     def _is_probed_part(self, key: TotalKey) -> bool:
         settings = self._inventory.services.get(self._service_of(key))
-        return settings is not None and part_of(key.table or "") in settings.probed_parts.values()
+        if settings is None or not settings.probed_parts:
+            return False
+        return part_of(key.table or "") in (OTHER, *settings.probed_parts.values())
 
     def _add_failed_requests(self, series: _Series, failures: Failures, flagged: Failures) -> None:
         counts = self._counts(series.service, series.source)

@@ -15,6 +15,7 @@ from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.totals import TotalKey, Totals
+from fivenines_core.wire.traffic import OTHER
 
 _ANSWERED = (OUTCOMES.index(Outcome.SUCCESS), OUTCOMES.index(Outcome.SERVER_FAULT))
 """The outcomes that a canary and a server count alike. A probe that got no response may never have arrived."""
@@ -42,11 +43,13 @@ def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
     intervals = (by_check.start - by_check.start.min()) // INTERVAL_SECONDS
     rows_of_key = by_check.rows_by_key()
     for route, keys in probe_keys.items():
+        name, _ = route
+        counting_keys = server_keys[route] or server_keys[name, OTHER]  # a probe has no tenant
         probe_rows = np.concatenate([rows_of_key[number] for number in keys])
         for outcome in _ANSWERED:
             probes_left = np.zeros(intervals.max() + 1, np.int64)
             np.add.at(probes_left, intervals[probe_rows], counts[outcome, probe_rows])
-            for number in server_keys[route]:  # one for each zone
+            for number in counting_keys:  # one for each zone
                 rows = rows_of_key[number]
                 taken = np.minimum(counts[outcome, rows], probes_left[intervals[rows]])
                 counts[outcome, rows] -= taken

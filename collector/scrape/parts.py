@@ -10,12 +10,10 @@ from collections.abc import Mapping
 from collector.config.scrape import ServiceCounters
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines_core.model.part_name import part_name
-from fivenines_core.wire.traffic import UNSPLIT
+from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
 PARTS_MAX = 200
 """The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
-OTHER = "other"
-"""The name of all components beyond the limit."""
 
 
 class ServiceComponents:

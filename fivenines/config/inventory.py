@@ -18,11 +18,12 @@ from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
+from collector.config.selector import parse_selector
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import STORE
-from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
+from fivenines_core.wire.traffic import ALL_SOURCES, UNSPLIT, TrafficSource
 
 
 class AlertProblem(NamedTuple):
@@ -54,7 +55,7 @@ def build_inventory(
         )
     joined = tuple(name for name in joined if name not in canary.zones)
     hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
-    probed_parts = _probed_parts(canary, part_labels)
+    probed_parts = _probed_parts(canary, collector)
     services = {}
     for name, by_id in checks.items():
         service = MonitoredService(
@@ -95,13 +96,21 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
     return labels
 
 
-def _probed_parts(canary: CanaryConfig, services: Collection[str]) -> dict[str, str]:
-    """Return, for each HTTP check of these services, the name that its path has as a part."""
-    return {
-        check.name: part_name(check.url_path)
-        for check in canary.checks
-        if check.url_path and (check.service or check.name) in services
-    }
+def _probed_parts(canary: CanaryConfig, collector: CollectorConfig) -> dict[str, str]:
+    """Return, for each HTTP check whose probes its servers count, the name that its path has as a part."""
+    of_servers = {each.service: each for each in collector.service_counters if each.counted_by == "servers"}
+    parts = {}
+    for check in canary.checks:
+        counters = of_servers.get(check.service or check.name)
+        if counters and check.url_path and not _leaves_out(counters.total, check.url_path):
+            parts[check.name] = part_name(check.url_path) if counters.part else UNSPLIT
+    return parts
+
+
+def _leaves_out(selector: str, path: str) -> bool:
+    """Return whether a selector has a condition on paths, such as ``route!="/health"``, that this one fails."""
+    _, matchers = parse_selector(selector)
+    return any("/" in matcher.value and not matcher.matches({matcher.label: path}) for matcher in matchers)
 
 
 def _with_recipients(services: Mapping[str, MonitoredService], cfa: CfaConfig) -> dict[str, MonitoredService]:

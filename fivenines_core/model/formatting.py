@@ -13,6 +13,13 @@ def percent(ratio: float) -> str:
     return f"{float((Decimal(repr(float(ratio))) * 100).quantize(Decimal('0.0001'), ROUND_FLOOR)):.7g} %"
 
 
+def failed_percent(ratio: float) -> str:
+    """Format a share of failed requests with two digits: ``35 %``, ``0.42 %``. It never rounds up to 100 %."""
+    if ratio >= 1:
+        return "100 %"
+    return f"{min(ratio * 100, 99):.2g} %" if ratio >= 0.00001 else "under 0.001 %"
+
+
 def budget_percent(ratio: float) -> str:
     """Format a part of an error budget: ``12 %``, ``0.4 %``, ``1,250 %``. It never rounds to 0 % or up to 100 %."""
     if 0 < ratio < 0.001:

@@ -68,7 +68,7 @@ class MonitoredService:
     part_labels: Mapping[TrafficSource, str] = field(default_factory=dict)
     """The configured sources of traffic, each with the label that divides it, such as ``tenant``, or with ""."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
-    """By check, the part under which servers that count by route count its probes, such as ``checkout``."""
+    """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # a change is no news for canaries
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""

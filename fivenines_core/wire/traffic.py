@@ -14,6 +14,8 @@ ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
 
 UNSPLIT = "requests"
 """The only part of a service that has no ``part`` setting."""
+OTHER = "other"
+"""The part of the requests that have no value for that label, and of all parts beyond the limit."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,5 +27,7 @@ def test_the_oracle_imports_nothing_of_fivenines() -> None:
 
 def test_one_module_of_the_worlds_touches_the_alarm_engine() -> None:
     """The worlds then run on any engine that keeps that module's few entry points."""
-    touching = [path.name for path in WORLDS.rglob("*.py") if any(name.split(".")[0] == "cfa" for name in imports(path))]
+    touching = [
+        path.name for path in WORLDS.rglob("*.py") if any(name.split(".")[0] == "cfa" for name in imports(path))
+    ]
     assert touching == ["engine.py"]

@@ -89,7 +89,7 @@ def totally_down(monitor: ServiceMonitor, now: float) -> list[Span]:
     targets = [target for check in monitor.results.checks for target in _deciding_targets(monitor, check, now)]
     if not targets or any(target.down_until == NEVER for target in targets):
         return []
-    since = whole_second(max(target.down_from for target in targets))
+    since = whole_second(max(target.down_since for target in targets))
     until = whole_second(min(now if each.is_down else each.up_since or each.down_until for each in targets))
     # Without a recent result, nobody knows whether the checks were still down.
     overdue_seconds = max(monitor.results.timing(check).overdue_seconds for check in monitor.results.checks)

@@ -227,7 +227,7 @@ class ServiceMonitor:
             self._open_joint([each for each in joint.failures if each.has_failed_in_tick], is_past)
         if joint.alert:
             joint.follow_traffic(joint.alert, report)
-            self._follow_joint(now)
+            self.follow_joint(now)
 
     def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:
         if not failures:
@@ -248,7 +248,8 @@ class ServiceMonitor:
         elif due:
             self.joint.open(self.votes.service.name, min(failure.since for failure in due))
 
-    def _follow_joint(self, now: float) -> None:
+    def follow_joint(self, now: float) -> None:
+        """Bring the joint alert up to date with its members, and end it if nothing fails any more."""
         alert = self.joint.alert
         if alert is None:
             return
@@ -274,7 +275,7 @@ class ServiceMonitor:
         self._ended += self._location.evaluate(votes, now)
         self._keep_ended(self._chronic.evaluate(votes, now))
         votes.clear_suspects(keep=set(self._failing_targets()), now=now)
-        self._follow_joint(now)
+        self.follow_joint(now)
 
     def _failing_targets(self) -> list[TargetKey]:
         return [key for alert in self.check_alerts for key in alert.targets]

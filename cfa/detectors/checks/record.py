@@ -107,7 +107,7 @@ class UptimeRecorder:
         self._checks = {
             name: check for service in inventory.services.values() for name, check in service.checks.items()
         }
-        self._services = inventory.services
+        self._inventory = inventory
         self.watched = WatchedTime()
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
@@ -192,9 +192,10 @@ class UptimeRecorder:
 
     def stretches_of(self, service: str, incident: str, since: float) -> list[Stretch]:
         """Return a service's recorded downtime in an incident, without the outages that ended before ``since``."""
-        outages = self.outages.get(service, {}).values()
+        names = self._inventory.renames.all_names(service)
+        outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
         own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
-        settings = self._services.get(service)
+        settings = self._inventory.services.get(service)
         sources = settings.uptime_from if settings else ALL_SOURCES
         return [stretch for outage in own if outage.source in sources for stretch in outage.stretches]
 

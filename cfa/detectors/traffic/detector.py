@@ -14,7 +14,6 @@ from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.older_releases import without_paged_failures
-from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.places import Dimension
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -82,7 +81,7 @@ class TrafficDetector:
         # A large service's latencies are a query of their own, which says nothing about its counts.
         if target.target.endswith("/durations"):
             return
-        self._traffic(service).source(source).record_scrape(at, is_read=target.up)
+        self._traffic(service).source(source).record_scrape(target.target, at, is_read=target.up)
         if target.up:
             self._checks.recorder.record_traffic(service, float(int(at)), float(int(at) + 1))
 
@@ -98,7 +97,7 @@ class TrafficDetector:
         statuses = [each.status for each in reading.failures if each.status and each.outcome is not Outcome.SUCCESS]
         bad = sum(status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
-        traffic.probes.setdefault(service.probed_parts[subject.check], OwnProbes()).add(reading.at, good, bad)
+        traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
 
     def _count(self, service: str, reading: Reading, at: float) -> None:
         series = reading.series
@@ -165,6 +164,8 @@ class TrafficDetector:
             # A fault in the measurement must not cost the page.
             self._checks.faults.run(f"service {name}", self._measure, name, at)
             self._report(name, traffic.report(service, at), at)
+        else:
+            monitor.follow_joint(at)  # a return is watched for ten minutes, also without any canary
         for source in traffic.sources.values():
             source.counts.condense(source.outage, at)
 

@@ -14,6 +14,7 @@ from cfa.statistics.spans import Span, Stretch, clip
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MINUTE = 60
+GAP_SECONDS = 70.0
 JOINED_SECONDS = 10.0
 SETTLED_SECONDS = 240.0
 """No further count is expected for a minute that is this old."""
@@ -76,7 +77,9 @@ class RecentCounts(msgspec.Struct):
             if count.until <= start or end <= count.since:
                 continue
             covered = [(count.since, count.until)]
-            failing = clip(totally_down, count.since, count.until) or covered
+            # A count across a pause of fivenines also covers time in which no check ran.
+            is_across_gap = count.until - count.since > GAP_SECONDS
+            failing = covered if is_across_gap else clip(totally_down, count.since, count.until) or covered
             requests += count.requests * _fraction_in(covered, start, end)
             failures += count.failures * _fraction_in(failing, start, end)
         return requests, failures
@@ -91,8 +94,8 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
     """The time in which any part failed by one source's counts."""
 
     id: str
-    service: str
-    """The name under which it is on record, which a rename leaves as it is."""
+    recorded_under: str
+    """Its service's name in the uptime record, which a rename leaves as it is."""
     since: Timestamp
     until: Timestamp = NEVER
     is_lone_client: bool = False

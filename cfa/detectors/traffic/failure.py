@@ -9,7 +9,7 @@ from cfa.config.policy import BUDGET_PERIOD_SECONDS, MAX_QUIET_SECONDS, PAGE_BUD
 from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS, TICKET_SECONDS
 from cfa.detectors.counters.recovery import clear_ratio, shows_recovery
 from cfa.detectors.traffic.tally import Tally, total
-from cfa.statistics.impact import RESPONSE_SECONDS, FailureTrend, projected_budget_burn
+from cfa.statistics.impact import IGNORED_BURST_SECONDS, RESPONSE_SECONDS, FailureTrend, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -25,6 +25,7 @@ MAX_SAMPLE_SECONDS = 60.0
 """A count that covers more than this follows a gap. It does not show how often the counter is read."""
 STEADY_FAILURES = 50
 """So many failures give a share to within about a quarter."""
+BURST_SECONDS = 2 * TICK_SECONDS
 KEPT_TICKS = 18
 
 
@@ -43,7 +44,7 @@ class PartFailure(msgspec.Struct, kw_only=True):
     quiet: Tally = Tally()
     """The requests since then."""
     worst_burst: int = 0
-    """The most failures in two ticks in a row. That may be a failover, which is no trend."""
+    """The most failures in ``BURST_SECONDS``. That may be a failover, which is no trend."""
     peak_share: float = 0.0
     severity: Severity = "watch"
     """It is ``watch`` until the failure has lasted, and never falls."""
@@ -51,13 +52,22 @@ class PartFailure(msgspec.Struct, kw_only=True):
     @property
     def seconds(self) -> float:
         """The time from its first failure to its latest."""
-        return self.counted.last_failure_at - self.counted.first_failure_at
+        counted = self.counted
+        _, began_by = counted.first_failing
+        failed_after, _ = counted.last_failing
+        # If its counts touch each other, all failures may be from one moment, such as a failover between two samples.
+        downtime_seconds = counted.share * (counted.until - counted.since)
+        if failed_after - began_by < IGNORED_BURST_SECONDS and downtime_seconds < IGNORED_BURST_SECONDS:
+            return max(downtime_seconds, failed_after - began_by)
+        return counted.last_failure_at - counted.first_failure_at
 
     @property
     def sample_seconds(self) -> float:
         """The time between two samples of the failing counter."""
-        since, until = self.counted.last_failing
-        return min(until - since, MAX_SAMPLE_SECONDS)
+        spans = [tick.last_failing for tick in self.recent if tick.bad]
+        lengths = sorted(until - since for since, until in spans)
+        # The longest count may follow missed samples, so the second longest is taken if there is one.
+        return min(*lengths[-2:], MAX_SAMPLE_SECONDS)
 
     def add(self, tick: Tally, allowed: float) -> bool:
         """Add a tick's requests, and return whether they continue the failure. The objective has ``allowed`` fail."""
@@ -69,7 +79,10 @@ class PartFailure(msgspec.Struct, kw_only=True):
         self.recent = [*self.recent, tick][-KEPT_TICKS:]
         self.counted += self.quiet + tick
         self.quiet = Tally()
-        self.worst_burst = max(self.worst_burst, total(self.recent[-2:]).bad)
+        burst = total(self.recent[-2:])
+        # Two ticks may hold the counts of two minutes.
+        burst_fraction = min(1.0, BURST_SECONDS / (burst.until - burst.since))
+        self.worst_burst = max(self.worst_burst, round(burst_fraction * burst.bad))
         self.peak_share = max(self.peak_share, self.held_share)
         return True
 
@@ -127,8 +140,10 @@ class PartFailure(msgspec.Struct, kw_only=True):
             seconds=self.counted.until - self.counted.since,
         )
         # A steady failure's own share is the better estimate. Without it, a ticket would come just before its page.
-        is_steady = self.counted.bad >= STEADY_FAILURES and self.held_share >= self.counted.share / 2
-        if is_steady and self.counted.share >= _paging_share(allowed):
+        is_steady = self.counted.bad >= STEADY_FAILURES and 2 * self.held_share >= max(
+            self.counted.share, self.latest.share
+        )
+        if is_steady and max(self.counted.share, self.latest.share) >= _paging_share(allowed):
             return True
         # Hours of a mild failure must not dilute a new and severe one.
         has_become_severe = self.severity == "ticket" and self.held_share >= 2 * _paging_share(allowed)

@@ -90,6 +90,11 @@ class Places(msgspec.Struct):
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
 
+    def failing_hosts(self) -> list[str]:
+        """Return the hosts that have counted a part of the failures that matters."""
+        _, failures = self._counts("host")
+        return [host for host, count in failures.items() if count > NEGLIGIBLE * failures.total()]
+
     def fails_beyond(self, parts: Collection[str]) -> bool:
         """Return whether other parts than these keep having failures that matter."""
         count = 0

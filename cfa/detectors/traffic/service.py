@@ -15,9 +15,9 @@ from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.spans import Span
-from fivenines_core.model.formatting import percent
+from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import OTHER, UNSPLIT, FailingTraffic, TrafficSource
 
 MIN_ALLOWED = 1e-9
 """The test needs a share above zero, even for an objective of 100 %."""
@@ -40,6 +40,12 @@ class ServiceTraffic(msgspec.Struct):
         if name not in self.sources:
             self.sources[name] = SourceTraffic()
         return self.sources[name]
+
+    def record_probes(self, route: str, at: float, good: int, bad: int) -> None:
+        """Note our own probes. Servers that do not count by route, but by tenant, have them among the other requests."""
+        servers = self.sources.get("servers")
+        is_a_part = route == UNSPLIT or (servers is not None and route in servers.parts)
+        self.probes.setdefault(route if is_a_part else OTHER, OwnProbes()).add(at, good, bad)
 
     def tick(self, service: MonitoredService, false_pages_per_year: float, now: float) -> None:
         """Judge the counts that have arrived. The parts share the service's allowance of false pages."""
@@ -68,8 +74,10 @@ class ServiceTraffic(msgspec.Struct):
             reasons = source.end_reasons(_allowed(service), now)
             if source.is_configured and name not in service.part_labels:
                 reasons = dict.fromkeys(source.failures, NO_LONGER_WATCHED)
+            may_still_fail = source.misses_failing_host(now)
             for part, failure in source.failures.items():
-                failures.append(self._failure(name, part, failure, reasons.get(part, ""), now))
+                reported = self._failure(name, part, failure, reasons.get(part, ""), now)
+                failures.append(msgspec.structs.replace(reported, is_failing=True) if may_still_fail else reported)
             if source.failures:
                 parts |= failing_parts(source)
         charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
@@ -135,7 +143,7 @@ class ServiceTraffic(msgspec.Struct):
             if outage is None:
                 # What failed before the oldest count that is still kept is left to the scattered failures.
                 since = min(until, max(since, now - KEPT_SECONDS))
-                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", service=service, since=since)
+                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", recorded_under=service, since=since)
             outage.is_lone_client = is_lone_client
             outage.until = max(outage.until, until)
             outage.is_reported |= any(failure.severity != "watch" for failure in source.failures.values())
@@ -181,11 +189,11 @@ def _recorded(outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool)
     share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
     return RecordedOutage(
         id=outage.id,
-        service=outage.service,
+        service=outage.recorded_under,
         started_at=outage.since,
         stretches=outage.stretches,
         incident=outage.incident,
-        summary="one client failed" if outage.is_lone_client else f"{percent(share)} of requests failed",
+        summary="one client failed" if outage.is_lone_client else f"{failed_percent(share)} of requests failed",
         scope=outage.scope or {},
         is_ongoing=is_ongoing,
         source=source,

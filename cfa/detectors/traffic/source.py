@@ -36,6 +36,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     read_at: Timestamp = NEVER
     read_since: Timestamp = NEVER
     """Some target of a scraped source has been read without a gap from ``read_since`` to ``read_at``."""
+    unread_since: dict[str, Timestamp] = {}
+    """The targets that cannot be read now."""
 
     @property
     def failures(self) -> dict[str, PartFailure]:
@@ -47,11 +49,13 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """A tally whose times are those of all open failures. Its counts mean nothing, as the whole is among them."""
         return total(failure.counted for failure in self.failures.values())
 
-    def record_scrape(self, at: float, *, is_read: bool) -> None:
+    def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
         """Note that one of the source's targets was scraped, or could not be."""
         self.is_scraped = True
         if not is_read:
+            self.unread_since.setdefault(target, at)
             return
+        self.unread_since.pop(target, None)
         if at - self.read_at > UNREAD_SECONDS:
             self.read_since = at
         self.read_at = at
@@ -76,8 +80,20 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     # --- Ends ---
 
+    def misses_failing_host(self, now: float) -> bool:
+        """Return whether a host can no longer be read that was failing. The others' good counts do not speak for it.
+
+        After five minutes, it is taken to be out of service.
+        """
+        since, until = self.failing.last_failing
+        next_sample_by = until + (until - since) + TICK_SECONDS
+        lost_at = [self.unread_since[host] for host in self.places.failing_hosts() if host in self.unread_since]
+        return any(now - VANISHED_SECONDS < at <= next_sample_by for at in lost_at)
+
     def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
         """Return the parts whose failure is over, each with the reason."""
+        if self.misses_failing_host(now):
+            return {}
         failures = self.failures
         whole = failures.get(WHOLE)
         recovered_whole = whole if whole and whole.has_recovered(allowed) else None

@@ -46,6 +46,7 @@ def test_each_field_that_is_named_like_a_time_or_a_service_has_a_mark():
     evaluator = Evaluator(Story({"shop": {"slow": "1s"}}).config.cfa)
     evaluator.require_tables()
     evaluator.require_counters()
+    evaluator.require_traffic()
     assert len(evaluator.detectors) == 7
     records = set()
     for stored_type in stored_types(evaluator).values():

@@ -249,7 +249,9 @@ def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, 
 
 async def test_scrapes_enter_the_same_feed(ledger: Ledger, reader: LedgerReader) -> None:
     """Server readings are entries of the host "collector", ordered with all others."""
-    ledger.apply([make_batch(1, at=NOW), ScrapeSubmission(zone="az1", readings=make_batch(at=NOW).readings)], at=NOW)
+    probed = make_batch(at=NOW).readings[0]
+    scraped = replace(probed, series=replace(probed.series, vantage=Vantage.SERVER))
+    ledger.apply([make_batch(1, at=NOW), ScrapeSubmission(zone="az1", readings=(scraped,))], at=NOW)
     _, entries = await reader.feed(1, 10)
     (entry,) = codec.decode_feed(b"[" + b",".join(entries) + b"]")
     assert (entry.cursor, entry.host, entry.vantage) == (2, "collector", "server")

@@ -102,6 +102,7 @@ def shorthand(fill):
         "defaults": fill("Defaults", proxy=proxy),
         "services": {
             "shop": fill("Service", only=("ca_file", "proxy_password_file"), url=URL, proxy=proxy, counters=counters),
+            "api": {"clients": fill("Clients", total="requests_total", bad='code="500"', scrape=[URL], **user)},
             "table": fill("Service", only=("secret_access_key_file",), dynamodb=URL, access_key_id="me"),
             "job": {"heartbeat": fill("JobHeartbeat", every="1h"), "notify": {"pagerduty": fill.file()}},
             "db": f"postgres://me@{HOST}:9/db?sslmode=verify-full&sslrootcert={fill.file(fill.contents[File.CA])}",
