@@ -191,17 +191,27 @@ def _a_part_is_silenced(draft: Draft) -> None:
         draft.fail(draft.start + draft.long, draft.long, draft.pick(0.2, 1.0), part=draft.pick("", "globex"))
 
 
-def _a_needed_service_fails(draft: Draft) -> None:
+def _add_needed_service(draft: Draft) -> None:
     draft.services[NEIGHBOUR] = draft.new_service(NEIGHBOUR, draft.pick("red", "red", "blue"), "192.0.2.2")
     draft.change(NEIGHBOUR, page_after=3)
     draft.change(needs=NEIGHBOUR)
+
+
+def _a_needed_service_fails(draft: Draft) -> None:
+    _add_needed_service(draft)
     if draft.chance(0.25):
         draft.fail(draft.start, 2 * draft.long, 0.1, NEIGHBOUR)
         draft.fail(draft.start + draft.long, draft.long, 0.6)
         return
     draft.go_down(draft.start, draft.long, NEIGHBOUR)
     later = draft.pick(2, 2, draft.long // 2)
-    draft.fail(draft.start + later, draft.pick(1, 1, 3) * draft.long - later, draft.pick(0.3, 1.0))
+    draft.fail(draft.start + later, draft.long - later + draft.pick(0, 20), draft.pick(0.3, 1.0))
+
+
+def _a_needed_service_is_outlasted(draft: Draft) -> None:
+    _add_needed_service(draft)
+    draft.go_down(draft.start, draft.long + 30, NEIGHBOUR)
+    draft.fail(draft.start + draft.pick(2, draft.long - 20, draft.long - 20), 3 * draft.long, draft.pick(0.3, 1.0))
 
 
 def _counters_vanish(draft: Draft) -> None:
@@ -219,7 +229,7 @@ PLOTS = (
     *(_some_requests_fail, _one_source_sees_it, _only_checks_see_it, _all_see_it, _all_see_it, _servers_crash),
     *(_one_part_fails, _one_zone_fails, _one_client_fails, _probes_outnumber_requests, _blip, _scattered_failures),
     *(_gets_worse, _returns, _another_failure_follows, _a_part_is_silenced, _a_needed_service_fails),
-    *(_a_needed_service_fails, _counters_vanish, _requests_stop),
+    *(_a_needed_service_is_outlasted, _counters_vanish, _requests_stop),
 )
 
 

@@ -1,0 +1,29 @@
+about: A failure that begins just before a scrape pages after the next one.
+trial: traffic
+breaks: [named, paged_by_traffic]
+world:
+  services:
+  - name: oak
+    page_after: 60
+    traffic: {rate: 5, clients: 3, label: route}
+  - name: elm
+    team: blue
+    address: 192.0.2.2
+    traffic: {rate: 20, label: tenant}
+  destinations:
+  - {name: blue-other, kind: alertmanager, team: blue}
+  - {name: red-other, kind: pagerduty}
+  events:
+  - at: 147
+    kind: requests_fail
+    subject: elm
+    seconds: 252
+    share: 0.2
+    sources: [servers]
+  seconds: 281
+  seed: 333
+  teams:
+  - {name: blue}
+  - {name: red}
+  epoch: 1795424546.0
+  scrape_every: 60
