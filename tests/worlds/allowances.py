@@ -80,5 +80,6 @@ class Allowance(Enum):
     COUNT_BEFORE_A_PAUSE = "The last count before requests stop does not say when in its time they did."
     STAGGERED_SOURCES = "Two sources spread the ends of a failure over different counts, and the worse one is charged."
     SMALL_PART_RECOVERS = "A part with few requests takes long to show that it no longer fails."
+    COUNT_AFTER_A_MUTE = "Only a count that begins after a mute shows that requests still fail."
     SHARED_PAGE = "Failures share a page if the counts cannot show that they began more than ten seconds apart."
     FAINT_FAILURE = "A failure of under 1 % of the requests has no start or end that stands out from the background."

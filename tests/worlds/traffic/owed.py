@@ -25,9 +25,8 @@ def missing_messages(truth: TrafficTruth, destination: Destination, failure: Fai
     due = truth.page_deadline(failure)
     if truth.allows(Allowance.SHARED_PAGE, not ongoing and _may_share_a_page(truth, destination, failure)):
         return
-    if causes := truth.causes_of(failure):
-        over_at = max(max(each.end + OUTLASTS_AFTER, recovery_deadline(truth, each)) for each in causes)
-        yield from _woken(truth, destination, failure, "outlasts_cause", truth.page_deadline(failure, over_at))
+    if truth.causes_of(failure):
+        yield from _woken(truth, destination, failure, "outlasts_cause", _deadline_after_cause(truth, failure))
     elif ongoing and pages:
         if _is_worse(failure, ongoing):
             yield from _woken_again(truth, destination, failure, pages[-1].at)
@@ -36,6 +35,12 @@ def missing_messages(truth: TrafficTruth, destination: Destination, failure: Fai
         yield from _woken(truth, destination, failure, "stays_down", due)
     else:
         yield from _woken(truth, destination, failure, _rule_for_first_page(truth, failure), due)
+
+
+def _deadline_after_cause(truth: TrafficTruth, failure: Failure) -> float:
+    causes = truth.causes_of(failure)
+    over_at = max(max(each.end + OUTLASTS_AFTER, recovery_deadline(truth, each)) for each in causes)
+    return truth.page_deadline(failure, over_at)
 
 
 def _rule_for_first_page(truth: TrafficTruth, failure: Failure) -> str:
@@ -59,6 +64,8 @@ def _named(truth: TrafficTruth, destination: Destination, failure: Failure) -> I
     """Whether or not it wakes somebody again, the destination must know of the failure."""
     name = failure.service.name
     due = truth.page_deadline(failure)
+    if any(cause.end < due for cause in truth.causes_of(failure)):  # it is given time to recover too
+        due = _deadline_after_cause(truth, failure)
     if not _lasts_until(truth, failure, due):
         return
     has_cause = truth.causes_of(failure) and truth.is_held_for_failing(failure.service.needs, destination, due)
@@ -99,6 +106,11 @@ def _woken_again(
 
 def _may_share_a_page(truth: TrafficTruth, destination: Destination, failure: Failure) -> bool:
     """Return whether the destination was paged for another failure that, by the counts, began at about the same time."""
+    if truth.causes_of(failure):  # the page of a needed service stands for what had begun by then
+        pages = truth.pages_about(failure.service.needs, destination)
+        is_own = destination.serves(truth.services[failure.service.needs])
+        if is_own and pages and failure.at <= pages[0].at + truth.blur(failure.service, failure.at):
+            return True
     others = [each for name in truth.services if name != failure.service.name for each in truth.faults(name)]
     return any(
         abs(other.at - failure.at) <= truth.blur(other.service, other.at) + truth.blur(failure.service, failure.at)

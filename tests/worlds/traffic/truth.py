@@ -160,6 +160,8 @@ class TrafficTruth(Truth):
                 continue
             if self.allows(Allowance.COUNTING_STARTS_AGAIN, span in gaps):
                 due = max(due, span.end + sample + seconds + notice)
+            elif self.allows(Allowance.COUNT_AFTER_A_MUTE, span in mutes and not failure.is_of_checks):
+                due = max(due, span.end + sample + notice)
             else:
                 due = max(due, span.end + notice)
         return due
