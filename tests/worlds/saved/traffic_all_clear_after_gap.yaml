@@ -1,25 +1,24 @@
 about: The all-clear soon follows the return of the counters.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak
-    traffic: {rate: 1000, label: tenant}
+    traffic: {rate: 1000.0, label: tenant}
   destinations:
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 33
+  - at: 33.0
     kind: requests_fail
     subject: oak
-    seconds: 125
+    seconds: 125.0
     share: 0.3
     sources: [servers]
-  - at: 128
+  - at: 128.0
     kind: unreadable
     subject: oak
-    seconds: 400
+    seconds: 400.0
     sources: [servers, clients]
-  seconds: 638
+  seconds: 638.0
   seed: 118
   teams:
   - {name: red}

@@ -1,6 +1,5 @@
 about: A failure that a further source sees pages, soon after the end of the last one.
 trial: traffic
-breaks: [paged_for_another_failure]
 world:
   services:
   - name: oak
@@ -12,24 +11,24 @@ world:
   destinations:
   - {name: red-other, kind: alertmanager}
   events:
-  - at: 30
+  - at: 30.0
     kind: requests_fail
     subject: oak
-    seconds: 91
+    seconds: 91.0
     share: 0.2
     sources: [clients]
-  - at: 76
+  - at: 76.0
     kind: unreadable
     subject: oak
-    seconds: 50
+    seconds: 50.0
     sources: [clients]
-  - at: 191
+  - at: 191.0
     kind: requests_fail
     subject: oak
-    seconds: 91
+    seconds: 91.0
     share: 0.05
     sources: [servers, clients]
-  seconds: 270
+  seconds: 270.0
   seed: 234
   teams:
   - {name: red}

@@ -1,24 +1,23 @@
 about: A general failure pages in time while one part is silenced.
 trial: traffic
-breaks: [named, paged_beside_silenced_part]
 world:
   services:
   - name: oak
     traffic:
-      rate: 1000
+      rate: 1000.0
       sources: [servers, clients]
       label: route
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - {at: 136, kind: silence, subject: oak, seconds: 462, part: acme}
-  - at: 295
+  - {at: 136.0, kind: silence, subject: oak, seconds: 462.0, part: acme}
+  - at: 295.0
     kind: requests_fail
     subject: oak
-    seconds: 154
+    seconds: 154.0
     share: 0.2
     sources: [servers, clients]
-  seconds: 429
+  seconds: 429.0
   seed: 175
   teams:
   - {name: red}

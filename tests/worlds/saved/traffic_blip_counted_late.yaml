@@ -1,6 +1,5 @@
 about: One server reports a blip late. That does not make it a lasting failure of its zone.
 trial: traffic
-breaks: [true_zone]
 world:
   services:
   - name: oak
@@ -8,25 +7,25 @@ world:
   destinations:
   - {name: red-chat}
   events:
-  - at: 0
+  - at: 0.0
     kind: requests_fail
     subject: oak
-    seconds: 946
+    seconds: 946.0
     share: 5.0e-05
     sources: [servers]
-  - at: 50
+  - at: 50.0
     kind: requests_fail
     subject: oak
-    seconds: 2
+    seconds: 2.0
     share: 1.0
     sources: [servers]
-  - at: 51
+  - at: 51.0
     kind: unreadable
     subject: oak
-    seconds: 50
+    seconds: 50.0
     sources: [servers]
     host: server3
-  seconds: 142
+  seconds: 142.0
   seed: 370
   teams:
   - {name: red}

@@ -11,7 +11,7 @@ world:
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - {at: 80, kind: error, subject: oak, seconds: 20}
+  - {at: 80.0, kind: error, subject: oak, seconds: 20.0}
   - at: 80.0
     kind: requests_fail
     subject: oak

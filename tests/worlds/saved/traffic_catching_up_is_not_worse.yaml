@@ -8,18 +8,18 @@ world:
     traffic: {servers: 3}
   - name: elm
     address: 192.0.2.2
-    traffic: {rate: 20, label: tenant}
+    traffic: {rate: 20.0, label: tenant}
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - {at: 108, kind: error, subject: elm, seconds: 130}
-  - at: 108
+  - {at: 108.0, kind: error, subject: elm, seconds: 130.0}
+  - at: 108.0
     kind: requests_fail
     subject: elm
-    seconds: 130
+    seconds: 130.0
     share: 1.0
     sources: [servers]
-  seconds: 252
+  seconds: 252.0
   seed: 137
   teams:
   - {name: red}

@@ -1,6 +1,5 @@
 about: The counts show an outage for the time in which the canary was paused.
 trial: traffic
-breaks: [true_cost]
 world:
   services:
   - name: elm
@@ -13,10 +12,10 @@ world:
   - {name: blue-other, kind: slack, team: blue}
   events:
   - {at: 29.0, kind: error, subject: elm, seconds: 119.0}
-  - at: 29
+  - at: 29.0
     kind: requests_fail
     subject: elm
-    seconds: 119
+    seconds: 119.0
     share: 1.0
     sources: [servers, clients]
   - {at: 41.0, kind: pause, subject: centre, seconds: 90.0}

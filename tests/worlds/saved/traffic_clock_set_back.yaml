@@ -1,6 +1,5 @@
 about: An outage is not charged again as scattered failures after the clock is set back.
 trial: traffic
-breaks: [false_downtime]
 world:
   services:
   - name: oak
@@ -11,14 +10,14 @@ world:
   destinations:
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 38
+  - at: 38.0
     kind: requests_fail
     subject: oak
-    seconds: 118
+    seconds: 118.0
     share: 1.0
     sources: [clients]
-  - {at: 115, kind: clock, seconds: 600}
-  seconds: 839
+  - {at: 115.0, kind: clock, seconds: 600.0}
+  seconds: 839.0
   seed: 79
   teams:
   - {name: red}

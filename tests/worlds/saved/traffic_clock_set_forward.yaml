@@ -5,7 +5,7 @@ world:
   services:
   - name: oak
     traffic:
-      rate: 1000
+      rate: 1000.0
       sources: [servers, clients]
       servers: 3
       clients: 3
@@ -14,14 +14,14 @@ world:
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - at: 40
+  - at: 40.0
     kind: requests_fail
     subject: oak
-    seconds: 114
+    seconds: 114.0
     share: 1.0
     sources: [clients]
-  - {at: 53, kind: clock_ahead, seconds: 600}
-  seconds: 783
+  - {at: 53.0, kind: clock_ahead, seconds: 600.0}
+  seconds: 783.0
   seed: 25
   teams:
   - {name: red}

@@ -9,20 +9,20 @@ world:
     team: blue
     address: 192.0.2.2
     traffic:
-      rate: 1000
+      rate: 1000.0
       sources: [clients]
   destinations:
   - {name: blue-chat, team: blue}
   - {name: red-other, kind: slack}
   events:
-  - at: 144
+  - at: 144.0
     kind: requests_fail
     subject: elm
-    seconds: 195
+    seconds: 195.0
     share: 1.0
     sources: [clients]
-  - {at: 200, kind: kill, subject: centre, seconds: 20}
-  seconds: 533
+  - {at: 200.0, kind: kill, subject: centre, seconds: 20.0}
+  seconds: 533.0
   seed: 346
   teams:
   - {name: blue}

@@ -1,22 +1,21 @@
 about: The cost of an outage includes its time under the former name.
 trial: traffic
-breaks: [true_cost]
 world:
   services:
   - name: oak
-    traffic: {rate: 20, servers: 3, label: route, prometheus_every: 30, prometheus_delay: 5}
+    traffic: {rate: 20.0, servers: 3, label: route, prometheus_every: 30, prometheus_delay: 5}
   destinations:
   - {name: red-chat}
   events:
-  - at: 124
+  - at: 124.0
     kind: requests_fail
     subject: oak
-    seconds: 181
+    seconds: 181.0
     share: 1.0
     sources: [servers]
     host: server2
-  - {at: 240, kind: rename, subject: oak}
-  seconds: 408
+  - {at: 240.0, kind: rename, subject: oak}
+  seconds: 408.0
   seed: 187
   teams:
   - {name: red}

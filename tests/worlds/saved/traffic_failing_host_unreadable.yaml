@@ -1,6 +1,5 @@
 about: The only host that fails cannot be read. The counts of the others are no recovery.
 trial: traffic
-breaks: [false_all_clear]
 world:
   services:
   - name: oak
@@ -11,20 +10,20 @@ world:
   destinations:
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 83
+  - at: 83.0
     kind: requests_fail
     subject: oak
-    seconds: 154
+    seconds: 154.0
     share: 1.0
     sources: [clients]
     host: client2
-  - at: 182
+  - at: 182.0
     kind: unreadable
     subject: oak
-    seconds: 50
+    seconds: 50.0
     sources: [clients]
     host: client2
-  seconds: 254
+  seconds: 254.0
   seed: 48
   teams:
   - {name: red}

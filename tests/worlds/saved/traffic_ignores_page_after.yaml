@@ -9,11 +9,11 @@ world:
   destinations:
   - {name: chat}
   events:
-  - at: 20
+  - at: 20.0
     kind: requests_fail
     subject: oak
-    seconds: 50
+    seconds: 50.0
     share: 1.0
     sources: [servers]
-  seconds: 100
+  seconds: 100.0
   scrape_every: 5

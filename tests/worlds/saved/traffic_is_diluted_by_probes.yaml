@@ -5,15 +5,15 @@ world:
   - name: oak
     every: 1
     within: 1
-    traffic: {rate: 2, label: route}
+    traffic: {rate: 2.0, label: route}
   destinations:
   - {name: chat}
   events:
-  - at: 20
+  - at: 20.0
     kind: requests_fail
     subject: oak
-    seconds: 70
+    seconds: 70.0
     share: 1.0
     sources: [servers]
-  seconds: 120
+  seconds: 120.0
   scrape_every: 5

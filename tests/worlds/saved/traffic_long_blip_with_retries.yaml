@@ -6,7 +6,7 @@ world:
   - name: oak
     page_after: 60
     traffic:
-      rate: 20
+      rate: 20.0
       sources: [servers, clients]
       servers: 3
       label: route
@@ -15,11 +15,11 @@ world:
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - {at: 128, kind: error, subject: oak, seconds: 45}
-  - at: 128
+  - {at: 128.0, kind: error, subject: oak, seconds: 45.0}
+  - at: 128.0
     kind: requests_fail
     subject: oak
-    seconds: 45
+    seconds: 45.0
     share: 1.0
     sources: [servers, clients]
     storm: 5

@@ -8,18 +8,18 @@ world:
   destinations:
   - {name: chat}
   events:
-  - at: 20
+  - at: 20.0
     kind: requests_fail
     subject: oak
-    seconds: 200
+    seconds: 200.0
     share: 0.05
     sources: [servers]
-  - {at: 80, kind: acknowledge, subject: oak}
-  - at: 90
+  - {at: 80.0, kind: acknowledge, subject: oak}
+  - at: 90.0
     kind: requests_fail
     subject: oak
-    seconds: 130
+    seconds: 130.0
     share: 0.8
     sources: [servers]
-  seconds: 160
+  seconds: 160.0
   scrape_every: 5

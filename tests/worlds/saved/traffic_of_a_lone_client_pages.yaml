@@ -10,12 +10,12 @@ world:
   destinations:
   - {name: chat}
   events:
-  - at: 20
+  - at: 20.0
     kind: requests_fail
     subject: oak
-    seconds: 100
+    seconds: 100.0
     share: 1.0
     sources: [clients]
     host: client3
-  seconds: 115
+  seconds: 115.0
   scrape_every: 5

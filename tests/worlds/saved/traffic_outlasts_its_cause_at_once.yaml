@@ -12,12 +12,12 @@ world:
   destinations:
   - {name: chat}
   events:
-  - {at: 10, kind: error, subject: elm, seconds: 80}
-  - at: 35
+  - {at: 10.0, kind: error, subject: elm, seconds: 80.0}
+  - at: 35.0
     kind: requests_fail
     subject: oak
-    seconds: 82
+    seconds: 82.0
     share: 1.0
     sources: [servers]
-  seconds: 150
+  seconds: 150.0
   scrape_every: 5

@@ -1,6 +1,5 @@
 about: Real requests stop. The probes that the servers still count are no recovery.
 trial: traffic
-breaks: [named, no_all_clear_while_idle, paged_by_traffic]
 world:
   services:
   - name: oak
@@ -9,14 +8,14 @@ world:
   destinations:
   - {name: red-chat}
   events:
-  - at: 142
+  - at: 142.0
     kind: requests_fail
     subject: oak
-    seconds: 193
+    seconds: 193.0
     share: 0.3
     sources: [servers, clients]
-  - {at: 335, kind: idle, subject: oak, seconds: 450}
-  seconds: 722
+  - {at: 335.0, kind: idle, subject: oak, seconds: 450.0}
+  seconds: 722.0
   seed: 139
   teams:
   - {name: red}

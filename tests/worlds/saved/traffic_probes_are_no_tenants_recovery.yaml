@@ -1,6 +1,5 @@
 about: The tenants stop asking. The probes that the servers still count are no recovery.
 trial: traffic
-breaks: [no_all_clear_while_idle]
 world:
   services:
   - name: oak
@@ -9,14 +8,14 @@ world:
   destinations:
   - {name: red-other, kind: alertmanager}
   events:
-  - at: 62
+  - at: 62.0
     kind: requests_fail
     subject: oak
-    seconds: 184
+    seconds: 184.0
     share: 0.3
     sources: [servers]
-  - {at: 246, kind: idle, subject: oak, seconds: 450}
-  seconds: 448
+  - {at: 246.0, kind: idle, subject: oak, seconds: 450.0}
+  seconds: 448.0
   seed: 319
   teams:
   - {name: red}

@@ -1,6 +1,5 @@
 about: Failed probes among the counts do not hold back the all-clear of the checks.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak
@@ -8,8 +7,8 @@ world:
   destinations:
   - {name: red-other, kind: alertmanager}
   events:
-  - {at: 57, kind: error, subject: oak, seconds: 128}
-  seconds: 288
+  - {at: 57.0, kind: error, subject: oak, seconds: 128.0}
+  seconds: 288.0
   seed: 42
   teams:
   - {name: red}

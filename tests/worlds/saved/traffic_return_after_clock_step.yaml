@@ -1,30 +1,29 @@
 about: A short return is only an update.
 trial: traffic
-breaks: [needless_return]
 world:
   services:
   - name: oak
     page_after: 60
     traffic:
-      rate: 5
+      rate: 5.0
       sources: [servers, clients]
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - at: 58
+  - at: 58.0
     kind: requests_fail
     subject: oak
-    seconds: 207
+    seconds: 207.0
     share: 0.2
     sources: [servers, clients]
-  - {at: 479, kind: clock, seconds: 45}
-  - at: 482
+  - {at: 479.0, kind: clock, seconds: 45.0}
+  - at: 482.0
     kind: requests_fail
     subject: oak
-    seconds: 70
+    seconds: 70.0
     share: 0.2
     sources: [servers, clients]
-  seconds: 532
+  seconds: 532.0
   seed: 113
   teams:
   - {name: red}

@@ -1,30 +1,29 @@
 about: A return ends after ten healthy minutes, also if no probe arrives.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak
     traffic:
-      rate: 20
+      rate: 20.0
       sources: [clients]
       label: route
     has_checks: false
   destinations:
   - {name: red-other, kind: alertmanager}
   events:
-  - at: 56
+  - at: 56.0
     kind: requests_fail
     subject: oak
-    seconds: 142
+    seconds: 142.0
     share: 1.0
     sources: [clients]
-  - at: 355
+  - at: 355.0
     kind: requests_fail
     subject: oak
-    seconds: 70
+    seconds: 70.0
     share: 1.0
     sources: [clients]
-  seconds: 1159
+  seconds: 1159.0
   seed: 93
   teams:
   - {name: red}

@@ -1,22 +1,21 @@
 about: Most requests fail in the second count, which is a page and no ticket.
 trial: traffic
-breaks: [named, paged_by_traffic]
 world:
   services:
   - name: oak
     every: 1
     within: 1
-    traffic: {rate: 3, label: route, prometheus_every: 60}
+    traffic: {rate: 3.0, label: route, prometheus_every: 60}
   destinations:
   - {name: red-other, kind: slack}
   events:
-  - at: 172
+  - at: 172.0
     kind: requests_fail
     subject: oak
-    seconds: 155
+    seconds: 155.0
     share: 0.8
     sources: [servers]
-  seconds: 316
+  seconds: 316.0
   seed: 309
   teams:
   - {name: red}

@@ -1,23 +1,22 @@
 about: A partial failure pages in time although its counters are read once a minute.
 trial: traffic
-breaks: [named, paged_by_traffic]
 world:
   services:
   - name: oak
     traffic:
-      rate: 5
+      rate: 5.0
       sources: [servers, clients]
     has_checks: false
   destinations:
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 162
+  - at: 162.0
     kind: requests_fail
     subject: oak
-    seconds: 190
+    seconds: 190.0
     share: 0.2
     sources: [servers, clients]
-  seconds: 296
+  seconds: 296.0
   seed: 53
   teams:
   - {name: red}

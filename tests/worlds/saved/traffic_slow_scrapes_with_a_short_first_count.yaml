@@ -5,22 +5,22 @@ world:
   services:
   - name: oak
     page_after: 60
-    traffic: {rate: 5, clients: 3, label: route}
+    traffic: {rate: 5.0, clients: 3, label: route}
   - name: elm
     team: blue
     address: 192.0.2.2
-    traffic: {rate: 20, label: tenant}
+    traffic: {rate: 20.0, label: tenant}
   destinations:
   - {name: blue-other, kind: alertmanager, team: blue}
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 147
+  - at: 147.0
     kind: requests_fail
     subject: elm
-    seconds: 252
+    seconds: 252.0
     share: 0.2
     sources: [servers]
-  seconds: 281
+  seconds: 281.0
   seed: 333
   teams:
   - {name: blue}

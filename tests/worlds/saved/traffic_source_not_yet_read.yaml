@@ -1,6 +1,5 @@
 about: A source whose next count is still to come is not said to see nothing.
 trial: traffic
-breaks: [true_healthy_source]
 world:
   services:
   - name: oak
@@ -11,14 +10,14 @@ world:
   destinations:
   - {name: red-other, kind: pagerduty}
   events:
-  - at: 166
+  - at: 166.0
     kind: requests_fail
     subject: oak
-    seconds: 154
+    seconds: 154.0
     share: 0.05
     sources: [servers, clients]
     storm: 3
-  seconds: 234
+  seconds: 234.0
   seed: 240
   teams:
   - {name: red}
