@@ -15,5 +15,5 @@ CI_SHARDS = (
     ),
 )  # fmt: skip
 
-CI_TRAFFIC_SEEDS = (0,)
+CI_TRAFFIC_SEEDS = (12, 18, 19, 24, 26, 28, 33, 70, 93, 97, 130, 134, 195)
 """Together they test every rule about traffic. ``python -m tests.worlds --traffic --choose --seeds 200`` picks them."""
