@@ -94,9 +94,9 @@ class Replica:
         if name == "metrics":
             return 200, self._metrics()
         status = 500 if self._random.random() < self.failing.get(name, 0.0) else 200
-        if seconds := self.delay_seconds:
-            await asyncio.sleep(seconds)
         if name in TENANTS:
+            if seconds := self.delay_seconds:
+                await asyncio.sleep(seconds)
             self._counts[name, status] += 1
             for bound in LATENCY_BOUNDS:
                 self._buckets[name, status, bound] += seconds <= float(bound)
@@ -214,7 +214,7 @@ class TenantApi:
             await self._tell_haproxy(f"add acl {self._dropped_paths} /{tenant}")
 
     async def slow_down(self, zone: str) -> None:
-        """Let one replica miss the latency limit."""
+        """Let one replica miss the latency limit for tenants. Slow checks could page, by the luck of the balancer."""
         self.replicas[zone].delay_seconds = 0.6
 
     async def deploy_bad_version(self, zone: str) -> None:

@@ -176,7 +176,8 @@ def table_of(outcomes: dict[Fault, Outcome]) -> str:
     for fault, outcome in outcomes.items():
         lengths = ", ".join(map(str, outcome.all_clear_seconds))
         announced = "; ".join(
-            f"{body['incident']['severity']} at {delay:.0f} s: {title_of(body)}" for delay, body in outcome.announcements
+            f"{body['incident']['severity']} at {delay:.0f} s: {title_of(body)}"
+            for delay, body in outcome.announcements
         )
         figures = f"{outcome.true_seconds:>8.1f}{outcome.charged_seconds:>11.1f}{fault.seconds:>10}{lengths:>13}"
         lines.append(f"{fault.name:<24}{figures}  {announced}")
