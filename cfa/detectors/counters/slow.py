@@ -69,7 +69,7 @@ class SlowSpell(msgspec.Struct):
 
 class _StoredState(StoredCounters):
     spells: list[SlowSpell]
-    services: StoredAlerts
+    service_alerts: StoredAlerts
     places: list[PlaceCounts]
 
 
@@ -96,7 +96,7 @@ class SlowResponseDetector(RequestFailureDetector):
         self._slow = slow
         self._spells: dict[tuple[str, str], SlowSpell] = {}
         self._places = SlowPlaces()
-        self._trackers["services"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
+        self._trackers["service_alerts"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
 
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
