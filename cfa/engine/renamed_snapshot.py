@@ -40,7 +40,9 @@ def rename_services(state: State, stored_types: Mapping[str, Any], renames: Rena
             state[part] = with_current_names(state[part], stored_types[part], takeovers)
     # The rest moves to the current name with or without a takeover.
     state["desk"]["mutes"] = with_current_names(state["desk"]["mutes"], list[Mute], renames)
-    _merge_watched_time(state, renames)
+    watched = state["checks"].get("watched", {})
+    _merge_watched_time(watched.get("services", {}), renames)
+    _merge_watched_time(watched.get("traffic", {}), renames)
     _rename_paths(state["cube"]["paths"], renames)
     if successors := _rename_scopes(state["cube"]["nodes"], renames):
         state["windows"] = _move_counts(state["windows"], successors)
@@ -63,9 +65,8 @@ def _takeovers(state: State, renames: Renames) -> Renames:
     return Renames({former: current for current, former in predecessors.items() if current not in known})
 
 
-def _merge_watched_time(state: State, renames: Renames) -> None:
+def _merge_watched_time(watched: State, renames: Renames) -> None:
     """Move the periods in which each former name was watched to the current name, and merge those that overlap."""
-    watched = state["checks"].get("watched", {}).get("services", {})
     for former in watched.keys() & renames.current.keys():
         current = renames.name(former)
         spans = [*watched.pop(former), *watched.get(current, ())]

@@ -26,6 +26,8 @@ from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
+SHORT_BLIP_SECONDS = 10.0
+"""In a longer blip, callers retry as they do in an outage."""
 Verdict = Literal["met", "missed", "not_enough_watched"]
 
 
@@ -152,8 +154,8 @@ class Timeline:
 
     def _scattered(self, counted: IntervalShares, estimated: IntervalShares) -> IntervalShares:
         """Return the failed requests that no other downtime accounts for."""
-        blips = [piece.stretch for piece in self._pieces if piece.outage.is_blip]
-        outages = [piece.stretch for piece in self._pieces if not piece.outage.is_blip]
+        blips = [piece.stretch for piece in self._pieces if _is_short_blip(piece.outage)]
+        outages = [piece.stretch for piece in self._pieces if not _is_short_blip(piece.outage)]
         outages += estimated.stretches([(-inf, inf)])
         return less_charged(without_explained(counted, outages), [*outages, *blips])
 
@@ -323,3 +325,7 @@ def _without_overlaps(pieces: Sequence[_Piece]) -> list[_Piece]:
         return list(pieces)
     parts = worst_of([piece.stretch for piece in pieces])
     return [pieces[source_index]._replace(stretch=part) for source_index, part in parts]
+
+
+def _is_short_blip(outage: RecordedOutage) -> bool:
+    return outage.is_blip and outage.ended_at - outage.started_at < SHORT_BLIP_SECONDS

@@ -18,6 +18,7 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import server_component
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
+from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
@@ -61,6 +62,7 @@ class Scraper:
         self._writer = writer
         self._metrics = metrics
         self._clock = clock
+        self._clock_step = ClockStep()
         self._states: dict[str, TargetState] = {}
         self._date_headers: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
@@ -136,9 +138,11 @@ class Scraper:
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
+        self._clock_step.follow(self._clock(), asyncio.get_running_loop().time())
+        readings = tuple(map(self._clock_step.taken_off, result.readings))
         try:
-            if result.readings:
-                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=result.readings))
+            if readings:
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=readings))
             result.commit()
             if changed:  # in an entry of its own, because one with clients' counts has the customers' vantage
                 await self._writer.submit(ScrapeSubmission(zone=target.zone, targets=changed))

@@ -51,24 +51,23 @@ def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy
 
 
 def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:
-    """Return the downtime of an alert that is not on record yet, by the sources that count for uptime."""
+    """Return the downtime of an alert's checks that is not on record yet, if they count for uptime."""
     if monitor is None:
         return list(alert.stretches(now))
-    is_joint = alert is monitor.joint.alert
-    stretches = list(monitor.joint.stretches) if is_joint else []
-    if "checks" in monitor.votes.service.uptime_from:
-        for of_checks in monitor.members if is_joint else [alert]:
-            stretches += of_checks.stretches(now)
-    return stretches
+    if "checks" not in monitor.votes.service.uptime_from:
+        return []
+    of_checks = monitor.members if alert is monitor.joint.alert else [alert]
+    return [stretch for each in of_checks for stretch in each.stretches(now)]
 
 
 def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> float:
     """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
-    stretches = _open_stretches(alert, monitor, now)
+    stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
+    if monitor and alert is monitor.joint.alert:
+        stretches += recorder.watched.while_counted(alert.service, monitor.joint.stretches)
     if alert.incident_id is not None:
         stretches += recorder.stretches_of(alert.service, alert.incident_id, since=alert.first_began_at)
-    watched = recorder.watched.of_service(alert.service, since=min((each.start for each in stretches), default=now))
-    return sum(part.share * length(clip(watched, part.start, part.end)) for _, part in worst_of(stretches))
+    return sum(part.seconds for _, part in worst_of(stretches))
 
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:

@@ -21,15 +21,18 @@ class PastOutage(NamedTuple):
 
     def explains(self, failure: TrafficFailure) -> bool:
         """Return whether all of a failure's requests may be from this time."""
-        return self.since - SAME_START_SECONDS <= failure.began_by and failure.failed_after <= self.until
+        return self.since <= failure.began_by and failure.failed_after <= self.until
 
 
 def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: Iterable[Span]) -> list[PastOutage]:
     """Return a service's latest outages, those of the services that it needs, and the times of its ended mutes."""
-    outages = [PastOutage(since, until + RECOVERY_SECONDS) for since, until in _latest_outages(own)]
+    spans = [(since, until + RECOVERY_SECONDS) for since, until in _latest_outages(own)]
     for monitor in needed:
-        outages += [PastOutage(since, until + TRAFFIC_RECONNECT_SECONDS) for since, until in _latest_outages(monitor)]
-    return outages + [PastOutage(*span) for span in muted]
+        spans += [(since, until + TRAFFIC_RECONNECT_SECONDS) for since, until in _latest_outages(monitor)]
+    outages = [PastOutage(since - SAME_START_SECONDS, until) for since, until in (*spans, *muted)]
+    # The checks have timed a blip better than slow samples can. Nobody was told of it, so it explains nothing around it.
+    blips = [PastOutage(*span) for span in own.votes.history.spans[-1:]]
+    return outages + blips
 
 
 def _latest_outages(monitor: ServiceMonitor) -> Iterator[Span]:

@@ -4,7 +4,7 @@ A service is *watched* while canaries, the processes that probe, deliver results
 A *stretch* is a span of downtime, with the *share* of the service that was down in it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from math import ceil, floor, inf
 
 import msgspec
@@ -73,7 +73,20 @@ class WatchedTime(msgspec.Struct):
     """
 
     def of_service(self, service: str, since: float) -> list[Span]:
-        """Return the times from ``since`` on in which a service was watched.
+        """Return the times from ``since`` on in which a service was watched, by any source."""
+        return union([*self._checked(service, since), *clip(self.traffic.get(service, []), since, inf)])
+
+    def while_checked(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
+        """Return the parts of some downtime in which a service's checks had results."""
+        since = min((stretch.start for stretch in stretches), default=inf)
+        return _within(stretches, self._checked(service, since))
+
+    def while_counted(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
+        """Return the parts of some downtime in which a service's servers or clients could be read."""
+        return _within(stretches, self.traffic.get(service, []))
+
+    def _checked(self, service: str, since: float) -> list[Span]:
+        """Return the times from ``since`` on in which a service's checks had results.
 
         Before its first span, a service may have had another name, so it counts as watched while any canary ran. All
         time before this record began counts too.
@@ -81,14 +94,17 @@ class WatchedTime(msgspec.Struct):
         own = self.services.get(service, [])
         first_result_at = own[0][0] if own else inf
         with_results = clip([(NEVER, first_result_at), *own], since, inf)
-        with_traffic = clip(self.traffic.get(service, []), since, inf)
-        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running), *with_traffic])
+        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running)])
 
     def keep(self, start: float, end: float) -> None:
         """Forget all times before ``start`` and after ``end``."""
         self.running = clip(self.running, start, end)
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
+
+
+def _within(stretches: Sequence[Stretch], spans: Sequence[Span]) -> list[Stretch]:
+    return [Stretch(start, end, each.share) for each in stretches for start, end in clip(spans, *each.span)]
 
 
 def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:
@@ -167,6 +183,8 @@ class UptimeRecorder:
 
     def record_outage(self, outage: RecordedOutage) -> None:
         """Add or replace an outage. Those of checks come here once they have ended, and those of traffic as they grow."""
+        for name in self._inventory.renames.all_names(outage.service):  # it may have begun under a former name
+            self.outages.get(name, {}).pop(outage.id, None)
         self.load([outage])
         self._unsaved.append(outage)
 
@@ -191,13 +209,16 @@ class UptimeRecorder:
                 self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
 
     def stretches_of(self, service: str, incident: str, since: float) -> list[Stretch]:
-        """Return a service's recorded downtime in an incident, without the outages that ended before ``since``."""
+        """Return a service's watched downtime in an incident, without the outages that ended before ``since``."""
         names = self._inventory.renames.all_names(service)
         outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
         own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
         settings = self._inventory.services.get(service)
         sources = settings.uptime_from if settings else ALL_SOURCES
-        return [stretch for outage in own if outage.source in sources for stretch in outage.stretches]
+        counted = [outage for outage in own if outage.source in sources]
+        of_checks = [stretch for outage in counted if outage.source == "checks" for stretch in outage.stretches]
+        of_traffic = [stretch for outage in counted if outage.source != "checks" for stretch in outage.stretches]
+        return self.watched.while_checked(service, of_checks) + self.watched.while_counted(service, of_traffic)
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

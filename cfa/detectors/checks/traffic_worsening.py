@@ -51,8 +51,10 @@ class TrafficWorsening(msgspec.Struct):
     def follow(self, failures: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Compare a tick's failures with what is known."""
         self.told_at = max(self.told_at, told_at)
+        # What held at the previous tick is still known, even if the engine was away or the clock has jumped since.
+        oldest = min(now - FORGET_SECONDS, self.followed_at)
+        self.known = {part: each for part, each in self.known.items() if each.reached_at >= oldest}
         self.followed_at = now
-        self.known = {part: each for part, each in self.known.items() if now - each.reached_at < FORGET_SECONDS}
         # The whole comes first. If it has got worse, its parts are no further news.
         for failure in sorted(failures, key=lambda failure: failure.part != WHOLE):
             if failure.is_failing:
@@ -74,13 +76,16 @@ class TrafficWorsening(msgspec.Struct):
 
     def _is_catching_up(self, failure: TrafficFailure) -> bool:
         """Return whether the counts may only show how things were at the last page."""
-        if failure.worked_at > self.told_at:
+        # A part may have worked only at the start of its last good count.
+        since, until = failure.first_count
+        if failure.worked_at - (until - since) > self.told_at:
             return False
         # A small tenant's failure takes long to prove. It is no news if most requests were known to fail.
         whole = self.known.get(WHOLE)
-        was_to_be_expected = failure.part != WHOLE and whole is not None and whole.share >= WORSE_SHARE
+        if failure.part != WHOLE and whole is not None and whole.share >= WORSE_SHARE:
+            return True
         had_begun = failure.is_new and failure.since <= self.told_at
-        return was_to_be_expected or had_begun or failure.held_since <= self.told_at
+        return failure.worked_at <= self.told_at and (had_begun or failure.held_since <= self.told_at)
 
     def _is_news(self, failure: TrafficFailure, known_share: float, now: float) -> bool:
         if failure.severity != "page" or not is_much_worse(failure.held_share, known_share):

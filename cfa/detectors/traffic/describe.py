@@ -45,7 +45,7 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
         expected = worst_share * requests
         if failures >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
             shares[name] = failures / requests
-        elif expected >= MIN_MISSING_FAILURES:
+        elif expected >= MIN_MISSING_FAILURES and _has_counted_since(sources[name], worst):
             healthy.append(name)
 
     # A balancer may know neither tenants nor zones, so the servers supply those if they see the same failure.
@@ -68,6 +68,12 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
         version=servers.concentration("version") if servers else None,
         lone_client=lone_client,
     )
+
+
+def _has_counted_since(source: SourceTraffic, failing: SourceTraffic) -> bool:
+    """Return whether a source has a count from a time at which another's failure had surely begun."""
+    _, began_by = failing.failing.first_failing
+    return any(count.until >= began_by for count in source.counts.counts)
 
 
 def _latest(source: SourceTraffic) -> Tally:

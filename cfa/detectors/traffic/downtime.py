@@ -11,7 +11,7 @@ import msgspec
 
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.statistics.spans import Span, Stretch, clip
-from fivenines_core.wire.marks import NEVER, Scope, Timestamp
+from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 
 MINUTE = 60
 GAP_SECONDS = 70.0
@@ -94,8 +94,7 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
     """The time in which any part failed by one source's counts."""
 
     id: str
-    recorded_under: str
-    """Its service's name in the uptime record, which a rename leaves as it is."""
+    service: ServiceName
     since: Timestamp
     until: Timestamp = NEVER
     is_lone_client: bool = False

@@ -15,6 +15,8 @@ ADD_UP_SECONDS = 120.0
 """Failures that are too short to report add up if they are at most this far apart."""
 KEPT_TALLIES = 32
 MIN_FAILURES_FOR_SHARE = 5
+CLEAR_FACTOR = 10
+"""A tick has clearly failed at this many times the allowed share."""
 
 
 class Limits(NamedTuple):
@@ -112,4 +114,11 @@ def _first_tick(history: list[Tally], allowed: float) -> int:
         is_long = not pause.bad and since - history[index - 1].until >= max(QUIET_SECONDS, until - since)
         if is_long and after.bad >= MIN_FAILURES_FOR_SHARE and pause.good * after.share >= MISSING_TO_END:
             return index + 1
+    # The tick in which a failure begins is partly healthy, so its share may be nearer to the ticks before it.
+    if first > 0 and _has_clearly_failed(history[first - 1], allowed):
+        return first - 1
     return first
+
+
+def _has_clearly_failed(tick: Tally, allowed: float) -> bool:
+    return tick.bad >= MIN_FAILURES_FOR_SHARE and tick.share >= CLEAR_FACTOR * allowed

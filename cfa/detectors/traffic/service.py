@@ -143,7 +143,7 @@ class ServiceTraffic(msgspec.Struct):
             if outage is None:
                 # What failed before the oldest count that is still kept is left to the scattered failures.
                 since = min(until, max(since, now - KEPT_SECONDS))
-                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", recorded_under=service, since=since)
+                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", service=service, since=since)
             outage.is_lone_client = is_lone_client
             outage.until = max(outage.until, until)
             outage.is_reported |= any(failure.severity != "watch" for failure in source.failures.values())
@@ -189,7 +189,7 @@ def _recorded(outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool)
     share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
     return RecordedOutage(
         id=outage.id,
-        service=outage.recorded_under,
+        service=outage.service,
         started_at=outage.since,
         stretches=outage.stretches,
         incident=outage.incident,

@@ -1,6 +1,5 @@
 about: The all-clear soon follows the return of the counters.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak

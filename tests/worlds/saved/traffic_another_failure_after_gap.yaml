@@ -1,6 +1,5 @@
 about: A failure that a further source sees pages, soon after the end of the last one.
 trial: traffic
-breaks: [paged_for_another_failure]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: A general failure pages in time while one part is silenced.
 trial: traffic
-breaks: [named, paged_beside_silenced_part]
 world:
   services:
   - name: oak

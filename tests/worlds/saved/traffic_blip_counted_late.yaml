@@ -1,6 +1,5 @@
 about: One server reports a blip late. That does not make it a lasting failure of its zone.
 trial: traffic
-breaks: [true_zone]
 world:
   services:
   - name: oak

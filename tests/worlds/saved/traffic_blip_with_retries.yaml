@@ -1,6 +1,5 @@
 about: The retries in a blip of the checks add no downtime.
 trial: traffic
-breaks: [charged_once]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: Counts that only catch up with the page of a check wake nobody again.
 trial: traffic
-breaks: [one_page]
 world:
   services:
   - name: oak

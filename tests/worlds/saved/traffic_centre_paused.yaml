@@ -1,6 +1,5 @@
 about: The counts show an outage for the time in which the canary was paused.
 trial: traffic
-breaks: [true_cost]
 world:
   services:
   - name: elm

@@ -1,6 +1,5 @@
 about: An outage is not charged again as scattered failures after the clock is set back.
 trial: traffic
-breaks: [false_downtime]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: A step of the clock in an outage adds no downtime.
 trial: traffic
-breaks: [false_downtime]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: A step of the clock does not page again for the same failure.
 trial: traffic
-breaks: [one_page]
 world:
   services:
   - name: oak

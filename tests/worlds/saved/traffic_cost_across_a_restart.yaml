@@ -1,6 +1,5 @@
 about: The cost leaves out the same unwatched time as the uptime.
 trial: traffic
-breaks: [true_cost]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: The cost of an outage includes its time under the former name.
 trial: traffic
-breaks: [true_cost]
 world:
   services:
   - name: oak

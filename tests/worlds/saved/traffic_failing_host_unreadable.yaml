@@ -1,6 +1,5 @@
 about: The only host that fails cannot be read. The counts of the others are no recovery.
 trial: traffic
-breaks: [false_all_clear]
 world:
   services:
   - name: oak

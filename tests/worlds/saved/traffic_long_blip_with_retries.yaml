@@ -1,6 +1,5 @@
 about: An outage that the checks have timed is charged once, although it was too short for them to page.
 trial: traffic
-breaks: [charged_once, true_cost]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: Real requests stop. The probes that the servers still count are no recovery.
 trial: traffic
-breaks: [named, no_all_clear_while_idle, paged_by_traffic]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: The tenants stop asking. The probes that the servers still count are no recovery.
 trial: traffic
-breaks: [no_all_clear_while_idle]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: Failed probes among the counts do not hold back the all-clear of the checks.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: A short return is only an update.
 trial: traffic
-breaks: [needless_return]
 world:
   services:
   - name: oak

@@ -1,6 +1,5 @@
 about: A return ends after ten healthy minutes, also if no probe arrives.
 trial: traffic
-breaks: [all_clear]
 world:
   services:
   - name: oak

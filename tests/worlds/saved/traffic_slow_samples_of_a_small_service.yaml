@@ -1,6 +1,5 @@
 about: Most requests fail in the second count, which is a page and no ticket.
 trial: traffic
-breaks: [named, paged_by_traffic]
 world:
   services:
   - name: oak

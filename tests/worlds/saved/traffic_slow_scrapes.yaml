@@ -1,6 +1,5 @@
 about: A partial failure pages in time although its counters are read once a minute.
 trial: traffic
-breaks: [named, paged_by_traffic]
 world:
   services:
   - name: oak

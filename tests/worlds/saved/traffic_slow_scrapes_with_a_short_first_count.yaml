@@ -1,6 +1,5 @@
 about: A failure that begins just before a scrape pages after the next one.
 trial: traffic
-breaks: [named, paged_by_traffic]
 world:
   services:
   - name: oak

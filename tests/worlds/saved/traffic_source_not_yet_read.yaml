@@ -1,6 +1,5 @@
 about: A source whose next count is still to come is not said to see nothing.
 trial: traffic
-breaks: [true_healthy_source]
 world:
   services:
   - name: oak

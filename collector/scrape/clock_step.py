@@ -1,0 +1,32 @@
+"""Keep a clock that was set forward from lengthening the time that a count covers (pure)."""
+
+from dataclasses import replace
+from math import inf
+
+from fivenines_core.wire.series import Reading
+
+MIN_STEP_SECONDS = 5.0
+
+
+class ClockStep:
+    """The latest step forward of the time of day."""
+
+    def __init__(self) -> None:
+        self._offset = inf
+        self._noticed_at = -inf
+        self._seconds = 0
+
+    def follow(self, time_of_day: float, monotonic: float) -> None:
+        """Compare the time of day with a clock that cannot be set."""
+        offset = time_of_day - monotonic
+        if offset - self._offset >= MIN_STEP_SECONDS:
+            self._seconds = round(offset - self._offset)
+            self._noticed_at = time_of_day
+        self._offset = offset
+
+    def taken_off(self, reading: Reading) -> Reading:
+        """Return a reading without the skipped time, if its two samples lie on either side of the step."""
+        began_before = reading.at - reading.covered_seconds <= self._noticed_at - self._seconds
+        if began_before and reading.covered_seconds > self._seconds:
+            return replace(reading, covered_seconds=reading.covered_seconds - self._seconds)
+        return reading
