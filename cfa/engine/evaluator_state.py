@@ -237,9 +237,10 @@ class EvaluatorState:
         return NORMAL_THRESHOLDS
 
     def _paged_zones(self) -> set[str]:
-        """Return the zones that are the scope of an open page."""
+        """Return the zones that are the scope of an open page about failures."""
         paged = [triaged.incident for triaged in self.triage.incidents.values() if triaged.paged_at is not None]
-        return {incident.scope["zone"] for incident in paged if incident.state == "open" and "zone" in incident.scope}
+        failing = [incident for incident in paged if incident.state == "open" and incident.category == "availability"]
+        return {incident.scope["zone"] for incident in failing if "zone" in incident.scope}
 
     def _burn_severity_of(self, service: str) -> Severity | None:
         """Return the highest severity among the optional burn-rate rules that a service meets, or None.

@@ -26,7 +26,7 @@ class ClockStep:
 
     def taken_off(self, reading: Reading) -> Reading:
         """Return a reading without the skipped time, if its two samples lie on either side of the step."""
-        began_before = reading.at - reading.covered_seconds <= self._noticed_at - self._seconds
+        began_before = reading.at - reading.covered_seconds < self._noticed_at - 1  # its times are rounded down
         if began_before and reading.covered_seconds > self._seconds:
             return replace(reading, covered_seconds=reading.covered_seconds - self._seconds)
         return reading

@@ -81,7 +81,7 @@ class TrafficDetector:
         # A large service's latencies are a query of their own, which says nothing about its counts.
         if target.target.endswith("/durations"):
             return
-        self._traffic(service).source(source).record_scrape(target.target, at, is_read=target.up)
+        self._traffic(service).source(source).record_scrape(_host_name(target.target, service), at, is_read=target.up)
         if target.up:
             self._checks.recorder.record_traffic(service, float(int(at)), float(int(at) + 1))
 
@@ -126,7 +126,7 @@ class TrafficDetector:
                 "part": WHOLE if part == UNSPLIT else part,
                 "zone": series.zone,
                 "version": series.software_version or "",
-                "host": series.host,
+                "host": _host_name(series.host, service),
             }
             source.add(places, good, bad, covered)
 
@@ -193,3 +193,8 @@ class TrafficDetector:
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
         self._state = msgspec.convert(state, _StoredState)
+
+
+def _host_name(target: str, service: str) -> str:
+    """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
+    return target.removeprefix(f"{service}/").removeprefix("clients/")

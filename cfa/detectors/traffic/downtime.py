@@ -10,12 +10,14 @@ from typing import NamedTuple
 import msgspec
 
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.statistics.spans import Span, Stretch, clip
+from cfa.statistics.spans import Span, Stretch, clip, length
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 
 MINUTE = 60
 GAP_SECONDS = 70.0
+"""A count that covers more than this follows missed samples."""
 JOINED_SECONDS = 10.0
+"""The precision to which the times of counts matter."""
 SETTLED_SECONDS = 240.0
 """No further count is expected for a minute that is this old."""
 KEPT_SECONDS = SETTLED_SECONDS + 2 * MINUTE
@@ -26,6 +28,17 @@ class _Count(NamedTuple):
     until: Timestamp
     requests: int
     failures: int
+
+    def failing_times(self, totally_down: Sequence[Span]) -> list[Span]:
+        """Return the times from which its failures are taken to be."""
+        down = clip(totally_down, self.since, self.until)
+        seconds = self.until - self.since
+        downtime_seconds = seconds * self.failures / self.requests
+        # A count across a pause of fivenines also has the failures of a time in which no check ran.
+        have_checks_missed_some = seconds > GAP_SECONDS and downtime_seconds > length(down) + JOINED_SECONDS
+        if not down or have_checks_missed_some:
+            return [(self.since, self.until)]
+        return down
 
     def joined_with(self, other: "_Count") -> "_Count":
         return _Count(
@@ -77,11 +90,8 @@ class RecentCounts(msgspec.Struct):
             if count.until <= start or end <= count.since:
                 continue
             covered = [(count.since, count.until)]
-            # A count across a pause of fivenines also covers time in which no check ran.
-            is_across_gap = count.until - count.since > GAP_SECONDS
-            failing = covered if is_across_gap else clip(totally_down, count.since, count.until) or covered
             requests += count.requests * _fraction_in(covered, start, end)
-            failures += count.failures * _fraction_in(failing, start, end)
+            failures += count.failures * _fraction_in(count.failing_times(totally_down), start, end)
         return requests, failures
 
 

@@ -66,12 +66,15 @@ class PartFailure(msgspec.Struct, kw_only=True):
         """The time between two samples of the failing counter."""
         spans = [tick.last_failing for tick in self.recent if tick.bad]
         lengths = sorted(until - since for since, until in spans)
-        # The longest count may follow missed samples, so the second longest is taken if there is one.
-        return min(*lengths[-2:], MAX_SAMPLE_SECONDS)
+        # The longest counts may follow missed samples, so a third of them are left out.
+        index = (len(lengths) - 1) * 2 // 3
+        return min(lengths[index], MAX_SAMPLE_SECONDS)
 
     def add(self, tick: Tally, allowed: float) -> bool:
         """Add a tick's requests, and return whether they continue the failure. The objective has ``allowed`` fail."""
-        if tick.share <= self._quiet_share(allowed):
+        expected_failures = (self.quiet.requests + tick.requests) * self.counted.share
+        is_stray_failure = self.quiet.bad + tick.bad == 1 and expected_failures >= MISSING_TO_END
+        if is_stray_failure or tick.share <= self._quiet_share(allowed):
             self.quiet += tick
             return False
         if self.quiet.requests:

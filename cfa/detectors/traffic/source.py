@@ -13,6 +13,7 @@ from cfa.detectors.traffic.part import Limits, PartTraffic
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.incidents.removal import NO_RECENT_RESULTS
+from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -119,6 +120,10 @@ def _has_shared_fate(part: PartFailure, whole: PartFailure) -> bool:
     The end of a total outage then need not wait for its smallest tenant to make enough requests.
     """
     others = Tally(whole.counted.good - part.counted.good, whole.counted.bad - part.counted.bad)
-    has_begun_earlier = part.counted.since < whole.counted.since
-    has_failed_later = part.counted.last_failure_at > whole.counted.last_failure_at
-    return not has_begun_earlier and not has_failed_later and 2 * others.share >= part.counted.sure_share
+    # In the first and the last tick, there may be too few failures to show in the whole.
+    edge_seconds = TICK_SECONDS + whole.sample_seconds
+    has_begun_earlier = part.counted.since < whole.counted.since - edge_seconds
+    has_failed_later = part.counted.last_failure_at > whole.counted.last_failure_at + TICK_SECONDS
+    # A small part's share is high by chance, the more so as its counts begin and end with a failure.
+    least_share, _ = jeffreys_interval(part.counted.bad - 1, part.counted.requests)
+    return not has_begun_earlier and not has_failed_later and 2 * others.share >= least_share

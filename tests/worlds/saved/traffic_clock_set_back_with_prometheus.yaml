@@ -1,6 +1,5 @@
 about: Late samples of an outage are not charged again after the clock is set back.
 trial: traffic
-breaks: [charged_once]
 world:
   services:
   - name: oak

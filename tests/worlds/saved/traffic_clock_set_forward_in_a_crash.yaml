@@ -1,6 +1,5 @@
 about: A step of the clock adds no downtime while the servers cannot be read.
 trial: traffic
-breaks: [false_downtime]
 world:
   services:
   - name: oak

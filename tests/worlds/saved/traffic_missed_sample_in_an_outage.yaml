@@ -1,6 +1,5 @@
 about: A count across a missed sample adds no time to an outage of all checks.
 trial: traffic
-breaks: [charged_once]
 world:
   services:
   - name: oak

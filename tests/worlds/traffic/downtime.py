@@ -94,6 +94,11 @@ def _overweight_of_storm(truth: TrafficTruth, failure: Failure) -> float:
 def _overhang(truth: TrafficTruth, failure: Failure) -> float:
     """Return what is added because a count's failures are spread over all the time that it covers."""
     one_count = failure.share * truth.sample_seconds(failure.service)
+    # Samples that Prometheus took before the clock was set back are dated by their arrival, so miss the checks' outage.
+    steps = truth.world.happenings(("clock",), "") if failure.service.traffic.prometheus_every else []
+    delay = truth.source_delay(failure.service)
+    if truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, any(failure.at <= each.at <= failure.end + delay for each in steps)):
+        return failure.share * delay
     pauses = truth.world.happenings(("idle",), failure.service.name)
     if truth.allows(Allowance.COUNT_BEFORE_A_PAUSE, any(each.at == failure.end for each in pauses)):
         return one_count
