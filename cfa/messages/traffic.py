@@ -8,6 +8,8 @@ from fivenines_core.model.formatting import failed_percent, join_names
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.traffic import FailingTraffic
 
+STANDS_OUT_FACTOR = 1.1
+"""Parts are named if the worst has this many times the failed share of the whole."""
 REQUESTS_FAIL = "requests_fail"
 """The failure reason of a service whose checks do not fail."""
 
@@ -42,7 +44,8 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
         yield Fact("Concentrated in", ", ".join(places))
     if traffic.worst_parts and not traffic.only_part:
         parts = [f"{shorten(part.name, MAX_NAME_CHARS)} {failed_percent(part.share)}" for part in traffic.worst_parts]
-        yield Fact(f"Worst by {_label(traffic)}", ", ".join(parts))
+        stands_out = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * traffic.sources[-1].share
+        yield Fact(f"Worst by {_label(traffic)}", ", ".join(parts) if stands_out else "all about alike")
 
 
 def first_step(traffic: FailingTraffic) -> str:

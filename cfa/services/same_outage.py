@@ -18,8 +18,8 @@ class SameOutage:
 
     @property
     def main(self) -> RecordedOutage:
-        """The record that describes the outage: the one with the most downtime, and a blip only if all are."""
-        return max(self.records, key=lambda each: (not each.is_blip, sum(part.seconds for part in each.stretches)))
+        """The record that describes the outage best. It is a blip only if all are."""
+        return max(self.records, key=lambda each: (not each.is_blip, _weight(each)))
 
     @property
     def seen_by(self) -> tuple[EvidenceSource, ...]:
@@ -42,6 +42,12 @@ class SameOutage:
         self.records.append(record)
         self.ended_at = max(self.ended_at, record.ended_at)
         self.incident = self.incident or record.incident
+
+
+def _weight(record: RecordedOutage) -> float:
+    """Return a record's downtime. That of checks counts double, because only they say how the service failed."""
+    seconds = sum(part.seconds for part in record.stretches)
+    return 2 * seconds if record.source == "checks" else seconds
 
 
 def same_outages(records: Iterable[RecordedOutage]) -> dict[str, SameOutage]:

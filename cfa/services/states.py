@@ -78,7 +78,7 @@ class ServiceStates:
         self.facts: list[ServiceFacts] = []
         for name, number in catalogue.numbers.items():
             settings = self._config.inventory.services.get(name)
-            has_check_results = number in catalogue.checked
+            has_check_results = number in catalogue.checked and number not in counts.only_counted
             has_checks = has_check_results or bool(settings and settings.checks)
             own_incidents = incidents.get(number, [])
             own_open = open_incidents(name, own_incidents, evaluator.jobs.jobs) if own_incidents else []

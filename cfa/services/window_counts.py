@@ -99,6 +99,16 @@ class ServiceCounts(NamedTuple):
     requests: Counts
     is_probed: NDArray[np.bool_]
     requests_by_source: dict[str, Counts]
+    only_counted: set[int]
+    """The services that have only their traffic now, whether or not they once had checks."""
+
+
+def _only_counted(evaluator: Evaluator, catalogue: ServiceCatalogue, probes: Counts) -> set[int]:
+    services = evaluator.config.inventory.services.values()
+    names = [each.name for each in services if each.part_labels and not each.checks and not each.has_tables]
+    numbers = [catalogue.numbers[name] for name in names if name in catalogue.numbers]
+    # A canary's own file may have checks that this configuration lacks.
+    return {number for number in numbers if not probes[SHORTEST, number].any()}
 
 
 def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
@@ -109,10 +119,13 @@ def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> Service
     else:
         of_servers = of_clients = np.zeros_like(probes)
     requests = _choose(_has_counts(of_servers), of_servers, of_clients)  # both count the same requests
+    only_counted = _only_counted(evaluator, catalogue, probes)
     is_probed = _has_counts(probes)
+    is_probed[list(only_counted)] = False
     return ServiceCounts(
         shown=_choose(is_probed, probes, requests),
         requests=requests,
         is_probed=is_probed,
         requests_by_source={"servers": of_servers, "clients": of_clients},
+        only_counted=only_counted,
     )

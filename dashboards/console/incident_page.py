@@ -153,7 +153,8 @@ def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
 
 def _duration_fact(incident: Incident, now: float) -> Fact:
     if incident.state == "open":
-        paged = incident.paged_at and f", paged after {wording.duration(incident.paged_at - incident.started_at)}"
+        first_paged_at = next((each.at for each in incident.timeline if each.event == "paged"), incident.paged_at)
+        paged = first_paged_at and f", paged after {wording.duration(first_paged_at - incident.started_at)}"
         return Fact(
             "Duration",
             duration_of(incident, now),
@@ -264,6 +265,8 @@ def _own_service(incident: Incident, service: Service, now: float) -> Related:
 
 def _part_details(incident: Incident, part: AffectedService, now: float) -> list[str]:
     details = [part.summary] if part.summary else []
+    if part.only_traffic:
+        details.append(f"seen by {wording.listing(part.traffic_sources)}")
     if part.recovered_at and part.state != "recovered":
         details.append(wording.recovered(part.recovered_at, now))
     elif part.since is not None:

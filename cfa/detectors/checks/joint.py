@@ -6,6 +6,7 @@ its incident. It ends when every member and every failure of traffic has.
 """
 
 from collections.abc import Sequence
+from operator import attrgetter
 
 import msgspec
 
@@ -19,6 +20,8 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource, FailingTraffic
 
 SEVERE_SHARE = 0.5
+OUTLASTED_SECONDS = 30.0
+"""So long after the checks have recovered, the latest counts no longer describe their outage."""
 
 
 class _End(msgspec.Struct, frozen=True):
@@ -39,6 +42,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     """Their downtime."""
     worsening: TrafficWorsening | None = None
     """None until the alert is a page."""
+    at_its_worst: FailingTraffic | None = None
+    """The description for the all-clear, in case the latest is only that of the failure's tail."""
     ends: list[_End] = []
     checks_up_since: Timestamp = NEVER
     """The latest recovery of a member."""
@@ -85,6 +90,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         # During a recovery, the description stays that of the failure.
         if current or alert.traffic is None:
             alert.traffic = report.description
+            self.at_its_worst = max(
+                report.description, self.at_its_worst or report.description, key=attrgetter("share")
+            )
         for failure in current:
             self.last_count = max(self.last_count or failure.last_count, failure.last_count)
             alert.traffic_failed_at = max(alert.traffic_failed_at, failure.failed_after)
@@ -145,6 +153,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         reason = self._end_reason()
         if members or self._holding(alert) or (is_watched_return and reason == RECOVERED):
             return False
+        if alert.traffic and self.at_its_worst and self.at_its_worst.share > 2 * alert.traffic.share:
+            alert.traffic = self.at_its_worst
         alert.end(Signal.RECOVERED, self._up_since(alert), reason)
         self.forget(alert)
         return True
@@ -164,7 +174,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def _show_checks(self, alert: Alert, fired: Sequence[Alert]) -> None:
         """Describe the failing checks by the first member, until the traffic has outlasted them."""
         do_checks_work = all(member.recovered_at for member in fired)
-        if do_checks_work and alert.traffic_failed_at > self.checks_up_since + RECOVERY_SECONDS:
+        if do_checks_work and alert.traffic_failed_at > self.checks_up_since + OUTLASTED_SECONDS:
             alert.targets = []
             alert.counts = AlertCounts()
             alert.down_span = None
@@ -227,6 +237,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.last_outage = (alert.started_at, alert.ended_at or alert.started_at)
         self.alert = None
         self.worsening = None
+        self.at_its_worst = None
         self.ends = []
         self.checks_up_since = NEVER
         self.last_count = None

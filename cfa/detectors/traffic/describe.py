@@ -98,7 +98,9 @@ def _share_of(source: SourceTraffic) -> float:
 
 
 def _worst_parts(source: SourceTraffic) -> tuple[FailedShare, ...]:
-    shares = {name: failure.latest.share for name, failure in source.failures.items() if name != WHOLE}
+    named = {name: failure for name, failure in source.failures.items() if name != WHOLE}
+    still_failing = {name: failure for name, failure in named.items() if failure.is_failing}
+    shares = {name: failure.latest.share for name, failure in (still_failing or named).items()}
     return _worst_first(shares)[:MAX_WORST_PARTS]
 
 

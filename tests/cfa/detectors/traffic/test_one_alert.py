@@ -3,6 +3,8 @@
 import pytest
 
 from cfa.detectors.traffic.own_probes import OwnProbes
+from cfa.services.board import ServiceBoard
+from cfa.services.catalogue import ServiceCatalogue
 from tests.cfa.detectors.checks.story import down, team
 from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
 
@@ -236,3 +238,24 @@ def test_removing_the_counters_or_the_service_is_no_all_clear(services):
     story.restart(services)
     story.play(20)
     assert story.sent[-1].incident.closed_reason == "no_longer_watched"
+
+
+def test_messages_describe_what_is_left_of_an_outage_and_the_all_clear_its_worst():
+    story = started({"api": SERVERS})
+    story.play(40, failing(1), down("api"))
+    story.play(60, failing(1, part="elm"))
+    story.play(70)
+    _page, *updates, all_clear = map(story.text, story.to())
+    assert "elm" in updates[-1]
+    assert not any("acme" in update for update in updates)
+    assert "100 % of requests fail" in all_clear
+    assert "for tenant" not in all_clear
+
+
+def test_a_service_whose_checks_are_removed_is_judged_by_its_traffic():
+    story = started({"api": SERVERS}, every=10)
+    story.restart({"api": SERVERS | {"url": None}, "blog": {}})
+    story.play(330)
+    board = ServiceBoard(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
+    row = board.row(board.names.index("api"))
+    assert (row.state, row.source) == ("ok", "counters")
