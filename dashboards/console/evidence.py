@@ -53,7 +53,7 @@ def build(incident: Incident) -> Evidence:
     """Build the section, leaving out what is not known."""
     observers, servers = incident.witnesses, incident.servers
     verdict = SERVER_VERDICTS.get(servers.verdict)
-    diagnosis = list(_traffic(incident)) or [("Diagnosis", FINDINGS.get(incident.finding, ""))]
+    diagnosis = list(traffic_findings(incident)) or [("Diagnosis", FINDINGS.get(incident.finding, ""))]
     facts = (
         *diagnosis,
         ("Connections", f"only {incident.connection} ones fail" if incident.connection else ""),
@@ -77,7 +77,7 @@ def build(incident: Incident) -> Evidence:
     )
 
 
-def _traffic(incident: Incident) -> Iterator[tuple[str, str]]:
+def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
     """Yield what the servers and clients of each service have counted."""
     for part in incident.affected[:SERVICES_MAX]:
         if (traffic := part.traffic) is None:

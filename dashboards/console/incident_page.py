@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
+from dashboards.console.evidence import traffic_findings
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
@@ -95,6 +96,7 @@ class IncidentPage:
     next_steps: tuple[str, ...]
     contacts: tuple[Service, ...]
     responses: tuple[Response, ...]
+    traffic: tuple[tuple[str, str], ...]
     services: tuple[Related, ...]
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
@@ -114,6 +116,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         next_steps=_next_steps(incident),
         contacts=tuple(service for service in own if service.runbook or service.owner),
         responses=_responses(incident),
+        traffic=tuple((label, text) for label, text in traffic_findings(incident) if text),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
         timeline=tuple(_timeline_row(event, incident) for event in incident.timeline),

@@ -7,8 +7,10 @@ incident yet. A *target* is one check at one address, and its *votes* are the la
 
 from math import inf
 
+from cfa.detectors.checks.extent import WIDE_SHARE
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
+from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.detectors.checks.vote import Timing
 from cfa.incidents.followers import NeededService
 from fivenines_core.wire.marks import NEVER
@@ -40,7 +42,9 @@ def as_needed(monitor: ServiceMonitor) -> NeededService:
     if joint.last_outage:
         failures.append(joint.last_outage)
     for failure in joint.failures:
-        if failure.severity != "ticket":
+        # The first counts of a failure are partly healthy, so its share is not known while it is only watched.
+        may_be_wide = failure.share >= WIDE_SHARE or not failure.is_due
+        if failure.part == WHOLE and may_be_wide:
             failures.append((failure.since, inf if failure.is_failing else failure.until))
     if not healthy_at_by_check and monitor.votes.service.part_labels:
         lag_seconds = TRAFFIC_LAG_SECONDS

@@ -37,6 +37,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     has_failed_in_tick: bool
     is_failing: bool
     """False once the part seems to work again."""
+    is_stale: bool
+    """True if its source has stopped delivering counts, so that nobody knows whether it goes on."""
     end_reason: str = ""
     """Set in its last report."""
 

@@ -56,19 +56,34 @@ class TrafficWorsening(msgspec.Struct):
         self.known = {part: each for part, each in self.known.items() if each.reached_at >= oldest}
         self.followed_at = now
         # The whole comes first. If it has got worse, its parts are no further news.
-        for failure in sorted(failures, key=lambda failure: failure.part != WHOLE):
-            if failure.is_failing:
-                self._follow(failure, now)
+        failing = sorted((each for each in failures if each.is_failing), key=lambda each: each.part != WHOLE)
+        if fresh := self._new_beside_stale(failing):
+            self._record_news(fresh, now)
+        for failure in failing:
+            self._follow(failure, now)
+
+    def _new_beside_stale(self, failing: Sequence[TrafficFailure]) -> TrafficFailure | None:
+        """Return a failure that would have its own page, had a source without counts not kept the alert open."""
+        current = [failure for failure in failing if not failure.is_stale]
+        are_all_new = all(failure.worked_at > self.told_at for failure in current)
+        if len(current) == len(failing) or not are_all_new:
+            return None
+        return next((failure for failure in current if failure.severity == "page"), None)
+
+    def _record_news(self, failure: TrafficFailure, now: float) -> None:
+        self.count += 1
+        self.told_at = now
+        self.known[failure.part] = _Known(failure.share, now, news_at=now, number=self.count)
 
     def _follow(self, failure: TrafficFailure, now: float) -> None:
         known = self.known.setdefault(failure.part, _Known(0.0, now))
-        if self._is_catching_up(failure):
+        if failure.is_stale:
+            known.reached_at = now
+        elif self._is_catching_up(failure):
             # After the first sight, ``share`` may include a rise that has come since the page.
             known.share = max(known.share or failure.share, failure.held_share)
         elif self._is_news(failure, known.share, now):
-            self.count += 1
-            self.told_at = now
-            self.known[failure.part] = _Known(failure.share, now, news_at=now, number=self.count)
+            self._record_news(failure, now)
             if failure.part != WHOLE:
                 self.further_part_at = now
         if not is_much_worse(known.share, failure.share):

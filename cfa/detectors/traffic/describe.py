@@ -11,6 +11,8 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSour
 MAX_WORST_PARTS = 3
 SAME_FAULT_FACTOR = 1.5
 """If one source sees up to this many times the other's share, the other's diagnosis holds for both."""
+MIN_UNEXPLAINED_SHARE = 0.03
+"""If one source sees this much more of all requests fail, the failure is not limited to the other's parts."""
 MIN_MISSING_FAILURES = 5
 """A source is called healthy only if it would have counted this many failures at the worst source's share."""
 
@@ -53,6 +55,8 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
     by_part = next((name for name in (worst_name, *alike) if labels.get(name)), worst_name)
     with_same_label = [source for name, source in failing.items() if labels.get(name) == labels.get(by_part)]
     parts = {part for source in with_same_label for part in failing_parts(source)}
+    if _fails_beyond(worst, shares[by_part]) and labels.get(worst_name) != labels.get(by_part):
+        parts.add(WHOLE)
     servers = failing["servers"].places if "servers" in alike else None
     counted = _counted(worst)
     return FailingTraffic(
@@ -68,6 +72,14 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
         version=servers.concentration("version") if servers else None,
         lone_client=lone_client,
     )
+
+
+def _fails_beyond(source: SourceTraffic, explained_share: float) -> bool:
+    """Return whether a source keeps counting clearly more failures than another's failing parts explain."""
+    whole = source.failures.get(WHOLE)
+    if whole is None or whole.severity != "page":
+        return False
+    return whole.held_share - explained_share >= MIN_UNEXPLAINED_SHARE
 
 
 def _has_counted_since(source: SourceTraffic, failing: SourceTraffic) -> bool:

@@ -29,6 +29,8 @@ class ServiceTraffic(msgspec.Struct):
     sources: dict[TrafficSource, SourceTraffic] = {}
     probes: dict[str, OwnProbes] = {}
     lone_client: str | None = None
+    stale: set[TrafficSource] = set()
+    """The sources that were failing when their counts stopped."""
 
     @property
     def has_failures(self) -> bool:
@@ -60,6 +62,7 @@ class ServiceTraffic(msgspec.Struct):
             source.tick(limits, now)
 
         failing = [name for name, source in self.sources.items() if source.failures]
+        self.stale = {name for name in failing if self.sources[name].is_stale(now)}
         self.lone_client = None
         if failing == ["clients"]:
             self.lone_client = self.sources["clients"].places.lone_client(limits.allowed)
@@ -84,9 +87,14 @@ class ServiceTraffic(msgspec.Struct):
         return TrafficReport(
             failures=tuple(failures),
             parts=tuple(sorted(parts)),
-            description=describe(self.sources, service.part_labels, self.lone_client),
+            description=describe(self._sources_to_describe(), service.part_labels, self.lone_client),
             stretches=tuple(stretch for outage in charged if outage for stretch in outage.stretches),
         )
+
+    def _sources_to_describe(self) -> dict[TrafficSource, SourceTraffic]:
+        """Return the sources with current counts, unless only a stale one has a failure."""
+        current = {name: source for name, source in self.sources.items() if name not in self.stale}
+        return current if any(source.failures for source in current.values()) else self.sources
 
     def _failure(
         self, source: TrafficSource, part: str, failure: PartFailure, end_reason: str, now: float
@@ -108,6 +116,7 @@ class ServiceTraffic(msgspec.Struct):
             is_new=failure.found_at == now,
             has_failed_in_tick=self.sources[source].parts[part].failed_at == now,
             is_failing=failure.is_failing,
+            is_stale=source in self.stale,
             end_reason=end_reason,
         )
 

@@ -50,6 +50,12 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """A tally whose times are those of all open failures. Its counts mean nothing, as the whole is among them."""
         return total(failure.counted for failure in self.failures.values())
 
+    def is_stale(self, now: float) -> bool:
+        """Return whether a failing source has had no counts for much longer than is usual."""
+        sample_seconds = max(failure.sample_seconds for failure in self.failures.values())
+        requested_at = max(part.requested_at for part in self.parts.values())
+        return now - requested_at > UNREAD_SECONDS + 2 * sample_seconds
+
     def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
         """Note that one of the source's targets was scraped, or could not be."""
         self.is_scraped = True

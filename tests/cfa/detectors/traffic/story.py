@@ -79,7 +79,8 @@ class TrafficStory(Story):
         counts = {outcome: int(count) for outcome, count in self._uncounted[stream].items() if count >= 1}
         for outcome, count in counts.items():
             self._uncounted[stream][outcome] -= count
-        table = f"{stream.service}/{stream.part}"
+        label = self.config.cfa.inventory.services[stream.service].part_labels[stream.source]
+        table = f"{stream.service}/{stream.part if label else 'requests'}"
         series = Series(
             vantage=vantage, host=stream.host, zone=stream.host, operation=OperationClass.CHECK, table=table
         )

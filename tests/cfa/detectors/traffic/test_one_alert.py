@@ -259,3 +259,33 @@ def test_a_service_whose_checks_are_removed_is_judged_by_its_traffic():
     board = ServiceBoard(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
     row = board.row(board.names.index("api"))
     assert (row.state, row.source) == ("ok", "counters")
+
+
+def test_a_silence_of_one_tenant_does_not_mute_a_balancer_that_knows_no_tenants():
+    balancer = {key: value for key, value in ALL_THREE["clients"].items() if key != "part"}
+    story = started({"api": SERVERS | {"clients": balancer}})
+    story.maintain("api/birch", 600, key="table")
+    story.play(60, failing(1, part="birch"))
+    assert story.sent == []
+    story.play(60, lambda stream: 1 if stream.part == "birch" else failing(0.2, source="clients")(stream))
+    assert story.kinds() == ["trigger"]
+
+
+@pytest.mark.parametrize(("share", "pages"), [(0.02, 1), (1, 0)])
+def test_the_window_of_a_needed_service_mutes_only_while_half_of_its_requests_fail(share, pages):
+    story = started({"db": SERVERS, "api": SERVERS | {"needs": "db"}})
+    story.maintain("db", 600)
+    story.play(80, lambda stream: share if stream.service == "db" else 0.8)
+    assert len(story.pages()) == pages
+
+
+def test_a_source_that_cannot_be_read_does_not_keep_a_new_failure_acknowledged():
+    story = started()
+    story.play(50, failing(1))
+    story.acknowledge()
+    story.unreadable.add("servers")
+    story.play(60)
+    story.play(120, failing(0.4))
+    _first, second = (text for text in map(story.text, story.to()) if "PAGE" in text)
+    assert "40 % of all requests fail at the clients" in second
+    assert "at the servers" not in second
