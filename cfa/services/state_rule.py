@@ -60,6 +60,8 @@ class ServiceFacts:
     """True if any canary, a process that makes probes, has reported lately."""
     do_all_requests_fail: bool
     """True if its servers or customers have counted requests lately, and none has succeeded."""
+    is_traffic_pending: bool
+    """True if its requests have failed for half a minute, but not yet for long enough to raise an alert."""
     counts: RecentCounts
 
 
@@ -84,6 +86,8 @@ def measured_state(facts: ServiceFacts) -> State:
     if facts.only_job:
         is_alive = facts.only_job.state in ("healthy", "running", "late")
         return State("ok" if is_alive else "unknown")
+    if facts.is_traffic_pending:
+        return State("degraded")
     if facts.has_checks:
         state = _state_by_checks(facts)
         # Checks may pass while every real request fails. A state that is degraded already keeps its ``since``.

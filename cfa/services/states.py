@@ -17,6 +17,7 @@ import numpy as np
 
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
@@ -97,6 +98,7 @@ class ServiceStates:
                     checks=evaluator.checks.status(name, at) if has_checks else None,
                     do_canaries_report=do_canaries_report,
                     do_all_requests_fail=has_recent_requests and requests[BAD] > 0 and requests[GOOD] == 0,
+                    is_traffic_pending=evaluator.checks.pending_traffic_seconds(name) >= SUSTAINED_SECONDS,
                     counts=recent_counts[number],
                 )
             )

@@ -3,15 +3,13 @@
 An incident's observers (the field ``witnesses``) are the canary hosts, customers and servers that report on it.
 """
 
-from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.incident_page import SERVICES_MAX, request_of, result_of
+from dashboards.console.incident_page import request_of, result_of, traffic_findings
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import FailureExample
-from fivenines_core.wire.traffic import FailedShare
 
 REASONS_MAX = 12
 ATTEMPTS_MAX = 50
@@ -75,24 +73,6 @@ def build(incident: Incident) -> Evidence:
             (example, request_of(example), result_of(example)) for example in incident.failed_requests[:ATTEMPTS_MAX]
         ),
     )
-
-
-def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
-    """Yield what the servers and clients of each service have counted."""
-    for part in incident.affected[:SERVICES_MAX]:
-        if (traffic := part.traffic) is None:
-            continue
-        whose = f" ({part.service})" if len(incident.affected) > 1 else ""
-        yield f"Seen by{whose}", _shares(traffic.sources)
-        yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
-        yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
-        yield f"Zone{whose}", traffic.zone or ""
-        yield f"Version{whose}", traffic.version or ""
-        yield f"Only client{whose}", traffic.lone_client or ""
-
-
-def _shares(shares: Iterable[FailedShare]) -> str:
-    return ", ".join(f"{each.name} {wording.small_percent(each.share)}" for each in shares)
 
 
 def _extent(incident: Incident) -> tuple[tuple[str, str], ...]:

@@ -4,17 +4,17 @@ The statistics behind the incident are in :mod:`dashboards.console.evidence`.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
-from dashboards.console.evidence import traffic_findings
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import AffectedService, FailureExample, TimelineEntry
+from fivenines_core.wire.traffic import FailedShare
 
 SERVICES_MAX = 50
 GRAPHS_MAX = 3
@@ -321,3 +321,21 @@ def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     detail = ", ".join(part for part in (severity, reason, services, event.by and f"by {event.by}") if part)
     offset = event.at - incident.started_at
     return TimelineRow(event.at, f"+{wording.duration(offset)}" if offset >= 0 else "", label, detail, event.note or "")
+
+
+def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
+    """Yield what the servers and clients of each service have counted."""
+    for part in incident.affected[:SERVICES_MAX]:
+        if (traffic := part.traffic) is None:
+            continue
+        whose = f" ({part.service})" if len(incident.affected) > 1 else ""
+        yield f"Seen by{whose}", _shares(traffic.sources)
+        yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
+        yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
+        yield f"Zone{whose}", traffic.zone or ""
+        yield f"Version{whose}", traffic.version or ""
+        yield f"Only client{whose}", traffic.lone_client or ""
+
+
+def _shares(shares: Iterable[FailedShare]) -> str:
+    return ", ".join(f"{each.name} {wording.small_percent(each.share)}" for each in shares)

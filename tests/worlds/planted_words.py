@@ -9,8 +9,8 @@ FAULTS = {
         "since",
     ),
     "unwatched_time_costs_nothing": Fault(
-        "cfa.detectors.checks.alert_figures:_downtime_seconds",
-        "length(clip(watched, part.start, part.end))",
-        "(part.end - part.start)",
+        "cfa.detectors.checks.record:_within",
+        "clip(spans, *each.span)",
+        "[each.span]",
     ),
 }

@@ -331,6 +331,14 @@ class CheckDetector:
         monitor = self._monitors.get(service)
         return monitor.status(at) if monitor and monitor.results.checks else None
 
+    def pending_traffic_seconds(self, service: str) -> float:
+        """Return for how long a service's requests have been failing without a page or a ticket being due."""
+        monitor = self._monitors.get(service)
+        if monitor is None:
+            return 0.0
+        pending = [failure for failure in monitor.joint.failures if failure.is_failing and not failure.is_due]
+        return max((failure.until - failure.since for failure in pending), default=0.0)
+
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
         alert = self._alert_in(incident, service)

@@ -15,7 +15,7 @@ STAGES = [
     "cfa.engine.evaluator.Evaluator._ingest",
     f"{CHECKS}.monitor.ServiceMonitor.record_failure",
     f"{CHECKS}.outage.OutageRule._page",
-    f"{CHECKS}.detector.CheckDetector._group",
+    f"{CHECKS}.detector.CheckDetector.regroup",
     f"{CHECKS}.groups.IncidentGroups.evaluate",
     f"{CHECKS}.groups.IncidentGroups._open",
     f"{CHECKS}.groups.IncidentGroups._close",

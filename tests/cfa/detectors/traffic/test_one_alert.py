@@ -17,6 +17,11 @@ def started(services=None, **options):
     return story
 
 
+def row_of(story):
+    board = ServiceBoard(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
+    return board.row(board.names.index("api"))
+
+
 # --- Pages and all-clears ---
 
 
@@ -256,8 +261,7 @@ def test_a_service_whose_checks_are_removed_is_judged_by_its_traffic():
     story = started({"api": SERVERS}, every=10)
     story.restart({"api": SERVERS | {"url": None}, "blog": {}})
     story.play(330)
-    board = ServiceBoard(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
-    row = board.row(board.names.index("api"))
+    row = row_of(story)
     assert (row.state, row.source) == ("ok", "counters")
 
 
@@ -289,3 +293,11 @@ def test_a_source_that_cannot_be_read_does_not_keep_a_new_failure_acknowledged()
     _first, second = (text for text in map(story.text, story.to()) if "PAGE" in text)
     assert "40 % of all requests fail at the clients" in second
     assert "at the servers" not in second
+
+
+def test_traffic_that_waits_for_a_long_page_after_is_degraded():
+    story = started({"api": SERVERS | {"page_after": "2m"}})
+    story.play(50, failing(0.5))
+    assert (row_of(story).state, story.sent) == ("degraded", [])
+    story.play(30)
+    assert row_of(story).state == "ok"
