@@ -372,6 +372,7 @@ class CheckDetector:
         monitor = self.monitor(service)
         failures = extent.total_failures(monitor, alert, self._now())
         if alert.traffic and monitor.joint.worsening:
+            failures += extent.hidden_returns(monitor, failures, self._now())
             failures += monitor.joint.worsening.as_failures()
         return failures
 

@@ -3,13 +3,15 @@
 A *target* is one check at one address, and its *votes* are the latest results of each location.
 """
 
+from collections.abc import Sequence
+
 from cfa.detectors.checks.alert import NO_ADDRESS, Alert, TargetKey
 from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.incidents.evidence import TotalFailure
-from cfa.incidents.worsening import CATCHING_UP_SECONDS
+from cfa.incidents.worsening import CATCHING_UP_SECONDS, PAGE_AGAIN_SECONDS
 from cfa.statistics.spans import Span
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
@@ -37,6 +39,19 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
         has_lasted = until - proven_from >= monitor.votes.page_after(now)
         failures.append(TotalFailure(check, since, worked_at, has_lasted))
     return failures
+
+
+def hidden_returns(monitor: ServiceMonitor, down: Sequence[TotalFailure], now: float) -> list[TotalFailure]:
+    """Return the checks that are ``down`` again, in an alert that a source without counts has kept open.
+
+    Had the alert ended with their recovery, this would be a return, and page if it lasts. Under a new name, each makes
+    the alert worse instead.
+    """
+    joint = monitor.joint
+    if joint.checks_up_since == NEVER or not any(each.is_stale and each.is_failing for each in joint.failures):
+        return []
+    lasting = [each for each in down if joint.checks_up_since < each.since <= now - PAGE_AGAIN_SECONDS]
+    return [TotalFailure(f"{each.check} again", each.since, each.worked_at, each.has_lasted) for each in lasting]
 
 
 def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:

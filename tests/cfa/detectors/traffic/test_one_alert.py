@@ -301,3 +301,13 @@ def test_traffic_that_waits_for_a_long_page_after_is_degraded():
     assert (row_of(story).state, story.sent) == ("degraded", [])
     story.play(30)
     assert row_of(story).state == "ok"
+
+
+def test_a_source_that_cannot_be_read_does_not_hide_that_the_checks_are_down_again():
+    story = started({"api": SERVERS})
+    story.play(20, failing(1), down("api"))
+    story.acknowledge()
+    story.unreadable.add("servers")
+    story.play(30)
+    story.play(130, checks=down("api"))
+    assert story.pages() == pytest.approx([17, 184], abs=2)
