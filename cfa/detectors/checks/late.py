@@ -10,6 +10,7 @@ address.
 """
 
 from collections.abc import Container, Iterator, Sequence
+from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
@@ -55,6 +56,14 @@ class FailureRun(msgspec.Struct):
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
 
 
+class TargetDown(NamedTuple):
+    """A time in which enough locations saw one target fail."""
+
+    target: TargetKey
+    since: float
+    until: float
+
+
 class LateOutage(NamedTuple):
     """A time in which enough locations failed, according to these ``runs``.
 
@@ -66,6 +75,7 @@ class LateOutage(NamedTuple):
     proven_until: float
     ended_at: float
     runs: tuple[FailureRun, ...]
+    down: tuple[TargetDown, ...]
 
     @property
     def has_ended(self) -> bool:
@@ -96,6 +106,7 @@ class LateOutage(NamedTuple):
             proven_until=max(self.proven_until, later.proven_until),
             ended_at=max(self.ended_at, later.ended_at),
             runs=(*self.runs, *further_runs),
+            down=(*self.down, *later.down),
         )
 
     def as_alert(self, votes: ServiceVotes, now: float) -> Alert:
@@ -114,18 +125,27 @@ class LateOutage(NamedTuple):
             alert.counts.add_failures_of(run.counts)
             if run.up_host:
                 alert.counts.add_successes(1, run.up_host)  # the success that ended the run
-        worst_share = max(self._share(key.check, votes.results) for key in alert.targets)
-        alert.downtime.add(Stretch(whole_second(self.started_at), ended_at, worst_share))
+        for stretch in self._stretches(votes.results, ended_at):
+            alert.downtime.add(stretch)
         return alert
 
-    def _share(self, check: str, results: ServiceResults) -> float:
-        """Return the share of a check's addresses that failed."""
-        failed = {run.target.address for run in self.runs if run.target.check == check}
-        # A failure without an address is a failure of the check's only address, or of the DNS lookup for all.
-        if NO_ADDRESS in failed:
-            return 1.0
-        addresses = results.checks[check].targets.keys() - {NO_ADDRESS}
-        return len(failed) / len(addresses)
+    def _stretches(self, results: ServiceResults, ended_at: float) -> Iterator[Stretch]:
+        """Yield its downtime, whose share changes whenever an address goes down or comes back."""
+        edges = {min(at, ended_at) for each in self.down for at in (each.since, each.until)}
+        for start, end in pairwise(sorted(edges)):
+            failed = {each.target for each in self.down if each.since <= start < each.until}
+            if failed:
+                yield Stretch(start, end, max(_share(key.check, failed, results) for key in failed))
+
+
+def _share(check: str, failed: set[TargetKey], results: ServiceResults) -> float:
+    """Return the share of a check's addresses that are among the ``failed`` targets."""
+    failed_addresses = {key.address for key in failed if key.check == check}
+    # A failure without an address is a failure of the check's only address, or of the DNS lookup for all.
+    if NO_ADDRESS in failed_addresses:
+        return 1.0
+    addresses = results.checks[check].targets.keys() - {NO_ADDRESS}
+    return len(failed_addresses) / len(addresses)
 
 
 class LateResults(msgspec.Struct):
@@ -286,7 +306,8 @@ def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Ite
         # The failures must go on past the start. A single failure at each location proves no outage.
         if proven_until > start:
             ended_at = nth_latest((run.up_at for run in down), needed)
-            yield LateOutage(start, proven_until, ended_at, down)
+            target_down = TargetDown(down[0].target, whole_second(start), ended_at)
+            yield LateOutage(start, proven_until, ended_at, runs=down, down=(target_down,))
 
 
 def _was_probing(vote: Vote, at: float) -> bool:
