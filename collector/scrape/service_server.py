@@ -32,7 +32,7 @@ _VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
 
 
 class Sampling(NamedTuple):
-    """Who counted some requests, and in which time: the ``covered_seconds`` up to the second ``at``."""
+    """The observer of a count, and the time that it covers: the ``covered_seconds`` up to the second ``at``."""
 
     observer: Observer
     at: int

@@ -28,7 +28,7 @@ class FailedShare:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailingTraffic:
-    """What servers and clients have counted of a service's failure. The shares are those of its latest minute."""
+    """A service's failure, as its servers and clients count it. The shares are those of its latest minute."""
 
     since: Timestamp
     sources: tuple[FailedShare, ...]

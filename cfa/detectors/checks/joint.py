@@ -25,7 +25,7 @@ OUTLASTED_SECONDS = 30.0
 
 
 class _End(msgspec.Struct, frozen=True):
-    """How the failure of a part ended by one source."""
+    """The reason for which one source stopped reporting the failure of a part."""
 
     source: EvidenceSource
     part: str

@@ -39,7 +39,7 @@ class _Known(msgspec.Struct):
 
 
 class TrafficWorsening(msgspec.Struct):
-    """What the reader of an alert's messages knows of its traffic."""
+    """The failed shares that an alert's messages have reported so far, by part."""
 
     told_at: Timestamp = NEVER
     """The time of the alert's latest page, or of its latest worsening."""

@@ -20,7 +20,7 @@ CLEAR_FACTOR = 10
 
 
 class Limits(NamedTuple):
-    """What a service's settings mean for its parts."""
+    """The thresholds by which each part of a service is judged."""
 
     allowed: float
     """The share of requests that its objective allows to fail."""
