@@ -10,7 +10,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.services.book import UptimeBook
 from cfa.services.uptime import DowntimeRow
-from cfa.statistics.spans import clip
+from cfa.statistics.spans import clip, union
 
 MIN_EXPLAINED = 0.5
 """A needed service is the cause of an outage if it was down for this fraction of it."""
@@ -97,12 +97,22 @@ class _Join:
 
     def _causes(self, row: DowntimeRow) -> tuple[str, ...]:
         """Return the needed services that were down too, except those that one of the others explains."""
-        dependencies_of, down = self._book.inventory.dependencies_of, set()
-        for name in dependencies_of(row.service):
-            own = self._timeline(name).uptime(row.began_at, row.ended_at, 1.0)
-            if (own.downtime_seconds or 0) + own.planned_downtime_seconds > MIN_EXPLAINED * row.downtime_seconds:
-                down.add(name)
+        dependencies_of = self._book.inventory.dependencies_of
+        down = {name for name in dependencies_of(row.service) if self._explains(name, row)}
         return tuple(sorted(name for name in down if not dependencies_of(name) & down))
+
+    def _explains(self, needed: str, row: DowntimeRow) -> bool:
+        """Return whether a needed service failed badly enough, and at the right time, to explain most of a row."""
+        least_seconds = MIN_EXPLAINED * row.downtime_seconds
+        if self._downtime(needed, row.began_at, row.ended_at) <= least_seconds:
+            return False
+        failures = self._timeline(needed).rows(row.began_at, row.ended_at)
+        times = union((failure.began_at, failure.ended_at) for failure in failures)
+        return sum(self._downtime(row.service, start, end) for start, end in times) > least_seconds
+
+    def _downtime(self, service: str, start: float, end: float) -> float:
+        uptime = self._timeline(service).uptime(start, end, objective=1.0)
+        return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
         """Divide a service's downtime in one incident among its outages: each gets all until the next begins."""

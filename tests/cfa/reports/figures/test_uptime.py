@@ -182,6 +182,16 @@ def test_each_service_of_a_group_has_the_downtime_that_the_detector_recorded():
     assert all("&lt;b&gt;Läden" in body and "<b>Läden" not in body for body in (html, render(report)))
 
 
+@pytest.mark.parametrize(("wiki_seconds", "causes"), [(70, ()), (100, ("wiki",))])
+def test_a_needed_service_is_the_cause_only_if_most_of_the_downtime_fell_into_its_outage(wiki_seconds, causes):
+    services = INVENTORY.services | {"shop": replace(INVENTORY.services["shop"], needs=("wiki",))}
+    terms = replace(TERMS, inventory=Inventory(services))
+    outages = [down(at(1, 0), 180, share=0.6), down(at(1, 0), wiki_seconds, service="wiki")]
+    record = record_of(services, (), [(WEEK.start, WEEK.end)]).with_outages(outages)
+    report = build_report(terms, WEEK, (), (), [], now=WEEK.end, record=record)
+    assert [row.caused_by for row in report.downtime if row.service == "shop"] == [causes]
+
+
 def test_two_good_days_are_no_good_week():
     text = mail(report_of(watched=(at(0, 0), at(2, 3))))
     assert "2 services were not watched long enough for a verdict.\n\nWatched for only 2 days: shop, wiki" in text
