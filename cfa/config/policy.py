@@ -282,3 +282,11 @@ KINDS: MappingProxyType[str, ScopePolicy] = MappingProxyType(
     }
 )
 """The kinds of scope, in order of preference on a tie. ``node`` is a storage node, ``observer`` a canary host."""
+
+
+# --- Real traffic ---
+
+TRAFFIC_WAIT_SECONDS = 30.0
+"""The least time for which a service's real requests must fail before that is reported. A failover is shorter."""
+LONE_CLIENT_SHARE = 0.1
+"""A client that fails alone is only a ticket if it makes less than this share of the clients' requests."""

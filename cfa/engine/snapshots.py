@@ -156,6 +156,7 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     state["checks"]["watched"] = watched
     _load_state(evaluator, state)
     evaluator.checks.recorder.watched.keep(NEVER, evaluator.feed_at)
+    evaluator.checks.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
 
     # These components keep their counts in arrays with one slot for each period, which the shift above cannot move.
     for detector in evaluator.counter_detectors:

@@ -21,7 +21,7 @@ from cfa.incidents.silence import matches
 from cfa.services.estimate import CHECKS, CLIENTS, SERVERS, TABLE_PROBES, LedgerShares
 from cfa.services.interval_shares import NO_SHARES, IntervalShares, worst_shares
 from cfa.services.planned import PlannedWork, excluded_spans, planned_work
-from cfa.services.scattered import without_excluded, without_lone_client
+from cfa.services.scattered import as_first_dated, without_excluded, without_explained, without_lone_client
 from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.model.inventory import Inventory
@@ -197,7 +197,8 @@ class UptimeBook:
             if source in CLIENTS:
                 failures = without_lone_client(failures, self._lone_client_times(service), watched)
             of_each_source.append(failures)
-        return IntervalShares(watched, worst_shares(of_each_source))
+        moved = as_first_dated(self._outages(service), self.record.watched.repeated)
+        return without_explained(IntervalShares(watched, worst_shares(of_each_source)), moved)
 
     def _traffic_time(self, service: str, intervals_with_counts: Sequence[Span]) -> list[Span]:
         """Return the times in which a service's servers or clients were read.

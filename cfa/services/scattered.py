@@ -8,10 +8,12 @@ an outage has been charged for, those of a lone client, and those that an operat
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
+from cfa.config.policy import LONE_CLIENT_SHARE
+from cfa.detectors.checks.record import RecordedOutage
 from cfa.services.interval_shares import SHARE, START, Failures, IntervalShares, columns_between
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -25,8 +27,6 @@ MAX_RETRY_FACTOR = 20
 
 An outage of 15 seconds thus explains all failures of its interval, but one of a second does not hide a lost minute.
 """
-LONE_CLIENT_SHARE = 0.1
-"""A lone client makes less than this share of the clients' requests, so it explains no more failures than that."""
 
 
 def without_explained(counted: IntervalShares, outages: Iterable[Stretch]) -> IntervalShares:
@@ -42,6 +42,17 @@ def without_explained(counted: IntervalShares, outages: Iterable[Stretch]) -> In
         if counted_seconds <= MAX_RETRY_FACTOR * outage_seconds:
             failures[SHARE, column] = 0.0
     return IntervalShares(counted.watched, failures[:, failures[SHARE] > 0])
+
+
+def as_first_dated(outages: Sequence[RecordedOutage], repeated: Iterable[Span]) -> Iterator[Stretch]:
+    """Yield the downtime that moved with a clock that was set back, at the times at which the ledger still has it."""
+    for set_to, set_from in repeated:
+        step_seconds = set_from - set_to
+        open_then = [each for each in outages if each.started_at <= set_to <= each.ended_at + LATE_SECONDS]
+        for outage in open_then:
+            for start, end, share in outage.stretches:
+                if start < set_to:
+                    yield Stretch(start + step_seconds, min(end, set_to) + step_seconds, share)
 
 
 def less_charged(counted: IntervalShares, charged: Iterable[Stretch]) -> IntervalShares:

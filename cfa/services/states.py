@@ -16,7 +16,7 @@ from math import isnan
 import numpy as np
 
 from cfa.config import CfaConfig
-from cfa.config.policy import BLIND_SECONDS
+from cfa.config.policy import BLIND_SECONDS, TRAFFIC_WAIT_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
@@ -39,8 +39,6 @@ from fivenines_core.wire.marks import NEVER
 
 RECENT_SECONDS = 20
 """A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
-PENDING_TRAFFIC_SECONDS = 30
-"""The same for a service whose real requests have failed for this long."""
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
 
@@ -99,7 +97,7 @@ class ServiceStates:
                     checks=evaluator.checks.status(name, at) if has_checks else None,
                     do_canaries_report=do_canaries_report,
                     do_all_requests_fail=has_recent_requests and requests[BAD] > 0 and requests[GOOD] == 0,
-                    is_traffic_pending=evaluator.checks.pending_traffic_seconds(name) >= PENDING_TRAFFIC_SECONDS,
+                    is_traffic_pending=evaluator.checks.pending_traffic_seconds(name) >= TRAFFIC_WAIT_SECONDS,
                     counts=recent_counts[number],
                 )
             )

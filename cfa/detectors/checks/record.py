@@ -66,6 +66,8 @@ class WatchedTime(msgspec.Struct):
     """The spans in which each service had results, by the service's name."""
     traffic: dict[str, list[Span]] = {}
     """The spans in which each service's servers or clients could be read. They do not depend on ``running``."""
+    repeated: list[Span] = []
+    """The times of day that passed twice, because the clock was set back from their end to their start."""
     estimated_until: Timestamp = NEVER
     """The time of the last result before this record began, for example at an upgrade.
 
@@ -101,6 +103,7 @@ class WatchedTime(msgspec.Struct):
         self.running = clip(self.running, start, end)
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
+        self.repeated = [(since, until) for since, until in self.repeated if until > start]
 
 
 def _within(stretches: Sequence[Stretch], spans: Sequence[Span]) -> list[Stretch]:
