@@ -51,6 +51,7 @@ class TrackedIncident:
         # Traffic that only confirms an outage of the checks is no news.
         if part.traffic and (not part.checks or part.traffic.since > (part.since or NEVER) + CATCHING_UP_SECONDS):
             places += [*part.traffic_sources, part.scope.get("table", "")]
+        places += part.further_parts
         return " ".join(places)
 
 

@@ -6,7 +6,7 @@ from cfa.messages.description import MAX_NAME_CHARS
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import failed_percent, join_names
 from fivenines_core.model.plain_text import shorten
-from fivenines_core.wire.traffic import FailingTraffic
+from fivenines_core.wire.traffic import ALL_SOURCES, FailingTraffic
 
 STANDS_OUT_FACTOR = 1.1
 """Parts are named if the worst has this many times the failed share of the whole."""
@@ -26,8 +26,8 @@ def how_requests_fail(traffic: FailingTraffic) -> str:
 
 def who_sees_it(traffic: FailingTraffic) -> str:
     """Return a text such as ``20 % of all requests fail at the clients; servers and checks see nothing``."""
-    worst, *others = traffic.sources
-    text = f"{failed_percent(worst.share)} of all requests fail at the {worst.name}"
+    first, *others = sorted(traffic.sources, key=lambda source: ALL_SOURCES.index(source.name))
+    text = f"{failed_percent(first.share)} of all requests fail at the {first.name}"
     for other in others:
         text += f" and {failed_percent(other.share)} at the {other.name}"
     if traffic.healthy_sources:
@@ -46,6 +46,9 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
         parts = [f"{shorten(part.name, MAX_NAME_CHARS)} {failed_percent(part.share)}" for part in traffic.worst_parts]
         stands_out = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * traffic.sources[-1].share
         yield Fact(f"Worst by {_label(traffic)}", ", ".join(parts) if stands_out else "all about alike")
+    if traffic.further_parts:
+        names = [f"{_label(traffic)} {shorten(name, MAX_NAME_CHARS)}" for name in traffic.further_parts]
+        yield Fact("Failed later", ", then ".join(names))
 
 
 def first_step(traffic: FailingTraffic) -> str:

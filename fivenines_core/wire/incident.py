@@ -225,6 +225,11 @@ class AffectedService:
         return sorted(source.name for source in self.traffic.sources) if self.traffic else []
 
     @property
+    def further_parts(self) -> tuple[str, ...]:
+        """The latest few of its tenants or routes that went down after its first page."""
+        return self.traffic.further_parts if self.traffic else ()
+
+    @property
     def has_recovered(self) -> bool:
         """True if good results have ended it, rather than an operator or its removal."""
         return self.state == "recovered" and self.end_reason in ("", "recovered", "blip", LEARNED_LATE)

@@ -43,6 +43,8 @@ class FailingTraffic:
     worst_parts: tuple[FailedShare, ...] = ()
     only_part: str | None = None
     """The part to which the failure is limited, if there is one."""
+    further_parts: tuple[str, ...] = ()
+    """The latest few of the parts that went down after the first page."""
     zone: str | None = None
     version: str | None = None
     """The zone and the software version of the servers that count nearly all failures, while others work."""

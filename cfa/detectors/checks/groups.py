@@ -508,4 +508,6 @@ def _has_moved_or_ended(before: AffectedService, after: AffectedService | None) 
 
 def _outline(parts: Iterable[AffectedService]) -> dict[str, object]:
     """Return what triage and delivery must know of each part as soon as it changes."""
-    return {part.service: (part.state, part.scope, part.returns, part.traffic_sources) for part in parts}
+    return {
+        part.service: (part.state, part.scope, part.returns, part.traffic_sources, part.further_parts) for part in parts
+    }

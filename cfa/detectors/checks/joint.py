@@ -6,12 +6,14 @@ its incident. It ends when every member and every failure of traffic has.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from operator import attrgetter
 
 import msgspec
 
 from cfa.detectors.checks.alert import RECOVERED, RECOVERY_REASONS, Alert, AlertCounts, Signal
 from cfa.detectors.checks.downtime import DowntimeMeter
+from cfa.detectors.checks.next_fault import OUTLASTED_SECONDS, PagedFault
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure, TrafficReport
 from cfa.detectors.checks.traffic_worsening import TrafficWorsening
 from cfa.statistics.spans import Span, Stretch
@@ -20,8 +22,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource, FailingTraffic
 
 SEVERE_SHARE = 0.5
-OUTLASTED_SECONDS = 30.0
-"""So long after the checks have recovered, the latest counts no longer describe their outage."""
+MAX_FURTHER_PARTS = 3
 
 
 class _End(msgspec.Struct, frozen=True):
@@ -99,10 +100,15 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if current:
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
-    def follow_worsening(self, told_at: float, now: float) -> None:
+    def follow_worsening(self, alert: Alert, told_at: float, now: float) -> None:
         """Compare a page's traffic with how it was at ``told_at``, when people last had news of the service."""
         self.worsening = self.worsening or TrafficWorsening()
+        if alert.returns and not alert.is_failing:
+            self.worsening.paged = PagedFault()  # the flapping rule decides about the next failure
         self.worsening.follow(self.failures, told_at, now)
+        if alert.traffic:
+            latest = self.worsening.further_parts[-MAX_FURTHER_PARTS:]
+            alert.traffic = replace(alert.traffic, further_parts=tuple(latest))
 
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
         signs = [source.name for source in report.description.sources]

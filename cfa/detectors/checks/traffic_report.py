@@ -27,11 +27,15 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """The times that its first and its latest count with a failure cover."""
     worked_at: Timestamp
     """The part is known to have worked until then."""
+    split_at: Timestamp
+    """When its source's ``part`` setting last changed. The part could not be seen before then."""
     share: float
     """The share of the part's latest requests that failed."""
     held_share: float
     held_since: Timestamp
     """At least ``held_share`` has failed for the last half minute or so, and may have done since this time."""
+    is_main: bool
+    """True for the parts to which its source's failure is limited, or for the whole if that failure is general."""
     is_new: bool
     """True in the tick in which it was found."""
     has_failed_in_tick: bool
@@ -68,6 +72,12 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     def is_due(self) -> bool:
         """True if it deserves a page or a ticket."""
         return self.severity != "watch"
+
+    def began_after(self, at: float) -> bool:
+        """Return whether the part has certainly worked since a time."""
+        # It may have worked only at the start of its last good count.
+        since, until = self.first_count
+        return self.worked_at - (until - since) > at
 
 
 class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):

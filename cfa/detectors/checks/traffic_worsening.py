@@ -1,7 +1,8 @@
 """Decide when failing traffic is worse than the latest page of its service said (pure).
 
-It is when the service's failed share reaches half, or a tenth and five times what was paged, and when half of a further
-part fails. :mod:`cfa.incidents.worsening` then treats that like a further check that is down.
+It is when the service's failed share reaches half, or a tenth and five times what was paged, when half of a further
+part fails, and when the paged failure has given way to another (:mod:`~cfa.detectors.checks.next_fault`).
+:mod:`cfa.incidents.worsening` then treats that like a further check that is down.
 """
 
 from collections.abc import Sequence
@@ -9,9 +10,10 @@ from collections.abc import Sequence
 import msgspec
 
 from cfa.detectors.checks.chronic import WORSE_FACTOR, WORSE_SHARE
+from cfa.detectors.checks.next_fault import PagedFault
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure
 from cfa.incidents.evidence import TotalFailure
-from cfa.incidents.worsening import FORGET_SECONDS
+from cfa.incidents.worsening import CATCHING_UP_SECONDS, FORGET_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 MIN_WORSE_SHARE = 0.1
@@ -44,35 +46,38 @@ class TrafficWorsening(msgspec.Struct):
     told_at: Timestamp = NEVER
     """The time of the alert's latest page, or of its latest worsening."""
     known: dict[str, _Known] = {}
+    paged: PagedFault = msgspec.field(default_factory=PagedFault)
     count: int = 0
+    further_parts: list[str] = []
+    """The parts that have gone down since the first page, in order. Each is worth an update, even if not a page."""
     further_part_at: Timestamp = NEVER
     followed_at: Timestamp = NEVER
 
     def follow(self, failures: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Compare a tick's failures with what is known."""
-        self.told_at = max(self.told_at, told_at)
+        if told_at > self.told_at:
+            self._record_told(told_at)
         # What held at the previous tick is still known, even if the engine was away or the clock has jumped since.
         oldest = min(now - FORGET_SECONDS, self.followed_at)
         self.known = {part: each for part, each in self.known.items() if each.reached_at >= oldest}
         self.followed_at = now
         # The whole comes first. If it has got worse, its parts are no further news.
         failing = sorted((each for each in failures if each.is_failing), key=lambda each: each.part != WHOLE)
-        if fresh := self._new_beside_stale(failing):
-            self._record_news(fresh, now)
+        current = [failure for failure in failing if not failure.is_stale]
+        self.paged.follow(current, self.told_at)
+        if successor := self.paged.successor(current, self.told_at):
+            self.known = {}
+            self._record_news(successor, now)
         for failure in failing:
             self._follow(failure, now)
 
-    def _new_beside_stale(self, failing: Sequence[TrafficFailure]) -> TrafficFailure | None:
-        """Return a failure that would have its own page, had a source without counts not kept the alert open."""
-        current = [failure for failure in failing if not failure.is_stale]
-        are_all_new = all(failure.worked_at > self.told_at for failure in current)
-        if len(current) == len(failing) or not are_all_new:
-            return None
-        return next((failure for failure in current if failure.severity == "page"), None)
+    def _record_told(self, at: float) -> None:
+        self.told_at = at
+        self.paged = PagedFault()
 
     def _record_news(self, failure: TrafficFailure, now: float) -> None:
         self.count += 1
-        self.told_at = now
+        self._record_told(now)
         self.known[failure.part] = _Known(failure.share, now, news_at=now, number=self.count)
 
     def _follow(self, failure: TrafficFailure, now: float) -> None:
@@ -82,32 +87,37 @@ class TrafficWorsening(msgspec.Struct):
         elif self._is_catching_up(failure):
             # After the first sight, ``share`` may include a rise that has come since the page.
             known.share = max(known.share or failure.share, failure.held_share)
-        elif self._is_news(failure, known.share, now):
-            self._record_news(failure, now)
-            if failure.part != WHOLE:
-                self.further_part_at = now
+        elif failure.severity == "page" and is_much_worse(failure.held_share, known.share):
+            if failure.part == WHOLE:
+                self._record_news(failure, now)
+            elif failure.held_share >= WORSE_SHARE:
+                self._record_further_part(failure, now)
         if not is_much_worse(known.share, failure.share):
             known.reached_at = now
 
     def _is_catching_up(self, failure: TrafficFailure) -> bool:
         """Return whether the counts may only show how things were at the last page."""
-        # A part may have worked only at the start of its last good count.
-        since, until = failure.first_count
-        if failure.worked_at - (until - since) > self.told_at:
+        if failure.began_after(self.told_at):
             return False
         # A small tenant's failure takes long to prove. It is no news if most requests were known to fail.
         whole = self.known.get(WHOLE)
         if failure.part != WHOLE and whole is not None and whole.share >= WORSE_SHARE:
             return True
-        had_begun = failure.is_new and failure.since <= self.told_at
-        return failure.worked_at <= self.told_at and (had_begun or failure.held_since <= self.told_at)
+        # Counts may be missing around the page, and a new ``part`` setting shows parts that have failed all along.
+        first_counted_at, _ = failure.first_count
+        visible_at = max(self.told_at, failure.split_at)
+        may_have_begun = failure.is_new and first_counted_at <= visible_at + CATCHING_UP_SECONDS
+        return failure.worked_at <= self.told_at and (may_have_begun or failure.held_since <= self.told_at)
 
-    def _is_news(self, failure: TrafficFailure, known_share: float, now: float) -> bool:
-        if failure.severity != "page" or not is_much_worse(failure.held_share, known_share):
-            return False
-        if failure.part == WHOLE:
-            return True
-        return failure.held_share >= WORSE_SHARE and now - self.further_part_at >= FURTHER_PART_SECONDS
+    def _record_further_part(self, failure: TrafficFailure, now: float) -> None:
+        # A small tenant may show a general failure one sample later than the others. The next sample tells.
+        if failure.first_count == failure.last_count:
+            return
+        if failure.part not in self.further_parts:
+            self.further_parts.append(failure.part)
+        if now - self.further_part_at >= FURTHER_PART_SECONDS:
+            self.further_part_at = now
+            self._record_news(failure, now)
 
     def as_failures(self) -> list[TotalFailure]:
         """Return the worsenings that still hold, each under a name of its own."""

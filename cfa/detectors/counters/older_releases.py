@@ -65,7 +65,7 @@ class InheritedIncidents(AlertTracker):
             incident = triage.view(alert.incident)
             _narrow(alert, _services_reached(incident), counter_set)
             explained_by = [name for name in incident.muted_by if name not in triage.mutes]
-            services = [] if explained_by else _services_told(alert, incident, counter_set)
+            services = [] if explained_by else _services_known_to_reader(alert, incident, counter_set)
             self._standings[incident.id] = Standing(services, explained_by)
             self.open.append(alert)
 
@@ -160,7 +160,7 @@ def _narrow(alert: CounterAlert, services: set[str], counter_set: CounterSet) ->
     alert.told_at = NEVER  # the next tick passes the change on
 
 
-def _services_told(alert: CounterAlert, incident: Incident, counter_set: CounterSet) -> list[str]:
+def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_set: CounterSet) -> list[str]:
     """Return the services that an incident names, less those that joined it after it was acknowledged."""
     services = sorted(_services_named(incident))
     if incident.acknowledged_at is None or len(services) <= 1:

@@ -81,7 +81,8 @@ class TrafficDetector:
         # A large service's latencies are a query of their own, which says nothing about its counts.
         if target.target.endswith("/durations"):
             return
-        self._traffic(service).source(source).record_scrape(_host_name(target.target, service), at, is_read=target.up)
+        hosts = self._traffic(service).source(source).hosts
+        hosts.record_scrape(_host_name(target.target, service), at, is_read=target.up)
         if target.up:
             self._checks.recorder.record_traffic(service, float(int(at)), float(int(at) + 1))
 

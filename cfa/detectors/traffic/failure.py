@@ -5,9 +5,16 @@ Times come from what the counts cover, and not from the clock. So a source that 
 
 import msgspec
 
-from cfa.config.policy import BUDGET_PERIOD_SECONDS, MAX_QUIET_SECONDS, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
-from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS, TICKET_SECONDS
+from cfa.config.policy import (
+    BUDGET_PERIOD_SECONDS,
+    MAX_QUIET_SECONDS,
+    PAGE_BUDGET_FRACTION,
+    PAGE_FAILURE_RATIO,
+    TRAFFIC_WAIT_SECONDS,
+)
+from cfa.detectors.counters.policy import TICK_SECONDS, TICKET_SECONDS
 from cfa.detectors.counters.recovery import clear_ratio, shows_recovery
+from cfa.detectors.traffic.downtime import GAP_SECONDS
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.impact import IGNORED_BURST_SECONDS, RESPONSE_SECONDS, FailureTrend, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
@@ -35,6 +42,8 @@ class PartFailure(msgspec.Struct, kw_only=True):
     found_at: Timestamp
     worked_at: Timestamp = NEVER
     """The part is known to have worked until then."""
+    usual_per_second: float = 0.0
+    """The rate of its requests before then, or zero if it had none."""
     earlier_seconds: float = 0.0
     """The length of recent failures that were too short to report. They count towards the wait."""
     counted: Tally = Tally()
@@ -59,7 +68,22 @@ class PartFailure(msgspec.Struct, kw_only=True):
         downtime_seconds = counted.share * (counted.until - counted.since)
         if failed_after - began_by < IGNORED_BURST_SECONDS and downtime_seconds < IGNORED_BURST_SECONDS:
             return max(downtime_seconds, failed_after - began_by)
-        return counted.last_failure_at - counted.first_failure_at
+        return max(counted.last_failure_at - counted.first_failure_at, self._lost_seconds)
+
+    @property
+    def _lost_seconds(self) -> float:
+        """The time that a first sample shows to be lost. If that is most of a minute, no second one is needed."""
+        counted = self.counted
+        since, until = counted.first_failing
+        # After missed samples, the failure may have been over for long.
+        if not self.usual_per_second or until - since > GAP_SECONDS:
+            return 0.0
+        # Each estimate alone may be too high. Retries multiply the failures, a replica that is sampled later has yet
+        # to report its successes, and the rate of requests changes during the day.
+        by_failures = counted.bad / self.usual_per_second
+        by_missing_successes = until - since - counted.good / self.usual_per_second
+        by_share = counted.share * (until - since)
+        return min(by_failures, by_missing_successes, by_share)
 
     @property
     def sample_seconds(self) -> float:
@@ -93,7 +117,7 @@ class PartFailure(msgspec.Struct, kw_only=True):
 
     def _latest_ticks(self) -> list[Tally]:
         """Return the latest ticks that cover half a minute, and a sample of each replica before and after it."""
-        oldest = self.counted.until - SUSTAINED_SECONDS - self.sample_seconds
+        oldest = self.counted.until - TRAFFIC_WAIT_SECONDS - self.sample_seconds
         count = 1
         while count < len(self.recent) and self.recent[-count].since > oldest:
             count += 1
@@ -193,4 +217,4 @@ class PartFailure(msgspec.Struct, kw_only=True):
 
 def _paging_share(allowed: float) -> float:
     """Return the share of failures that would spend enough of the budget for a page before anybody could act."""
-    return PAGE_BUDGET_FRACTION * allowed * BUDGET_PERIOD_SECONDS / (SUSTAINED_SECONDS + RESPONSE_SECONDS)
+    return PAGE_BUDGET_FRACTION * allowed * BUDGET_PERIOD_SECONDS / (TRAFFIC_WAIT_SECONDS + RESPONSE_SECONDS)

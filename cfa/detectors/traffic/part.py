@@ -84,17 +84,18 @@ class PartTraffic(msgspec.Struct, array_like=True):
             self.test.add_successes(tick.good)
             return False
         # More requests are more chances for a false alarm, so the threshold rises with their rate.
-        known = total(self.history)
-        per_second = known.requests / max(1.0, known.until - known.since)
+        per_second = total(self.history).per_second
         (threshold,) = log_threshold(np.array([per_second]), 1, limits.false_pages_per_year)
         return bool(self.test.update(tick.bad, tick.good, limits.allowed) >= threshold)
 
     def _new_failure(self, allowed: float, now: float) -> PartFailure:
         first = _first_tick(self.history, allowed)
         follows_closely = now - self.failed_at <= ADD_UP_SECONDS
+        before = total(self.history[:first])
         failure = PartFailure(
             found_at=now,
-            worked_at=total(self.history[:first]).until,
+            worked_at=before.until,
+            usual_per_second=before.per_second,
             earlier_seconds=self.unreported_seconds if follows_closely else 0.0,
         )
         for tick in self.history[first:]:

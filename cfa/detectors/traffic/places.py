@@ -6,6 +6,9 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
+from cfa.config.policy import LONE_CLIENT_SHARE
+from cfa.detectors.traffic.downtime import RecentCounts
+from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -19,7 +22,6 @@ MIN_MISSING_FAILURES = 10
 """The other places are known to work if they would have had this many failures at the worst one's rate."""
 LASTING_TICKS = 3
 """A single burst shows in fewer ticks than this."""
-LONE_CLIENT_SHARE = 0.1
 MIN_OTHER_CLIENTS = 2
 
 
@@ -34,6 +36,8 @@ class _Breakdown(msgspec.Struct, array_like=True):
     at: Timestamp = NEVER
     requests: dict[Dimension, dict[str, int]] = {}
     failures: dict[Dimension, dict[str, int]] = {}
+    failing: Tally = Tally()
+    """The sum of the counts that have a failure."""
 
 
 class Places(msgspec.Struct):
@@ -41,13 +45,17 @@ class Places(msgspec.Struct):
 
     ticks: list[_Breakdown] = []
     arriving: _Breakdown = msgspec.field(default_factory=_Breakdown)
+    failing_hosts: list[str] = []
+    """The hosts that have counted a part of the failures that matters."""
 
-    def add(self, places: Mapping[Dimension, str], good: int, bad: int) -> None:
+    def add(self, places: Mapping[Dimension, str], count: Tally) -> None:
         """Add a count."""
+        if count.bad:
+            self.arriving.failing += count
         for dimension, place in places.items():
-            _increase(self.arriving.requests.setdefault(dimension, {}), place, good + bad)
-            if bad:
-                _increase(self.arriving.failures.setdefault(dimension, {}), place, bad)
+            _increase(self.arriving.requests.setdefault(dimension, {}), place, count.requests)
+            if count.bad:
+                _increase(self.arriving.failures.setdefault(dimension, {}), place, count.bad)
 
     def tick(self, failing_since: float | None, now: float) -> None:
         """End a tick. ``failing_since`` is the start of the source's failure, if it has one."""
@@ -59,6 +67,9 @@ class Places(msgspec.Struct):
             self.arriving = _Breakdown()
         oldest = failing_since or now - FORGET_SECONDS
         self.ticks = [tick for tick in self.ticks if tick.at >= oldest][-KEPT_TICKS:]
+        _, failures = self._counts("host")
+        negligible = NEGLIGIBLE * failures.total()
+        self.failing_hosts = [host for host, count in failures.items() if count > negligible]
 
     def _counts(self, dimension: Dimension) -> _Counts:
         counts = _Counts(Counter(), Counter())
@@ -80,20 +91,18 @@ class Places(msgspec.Struct):
             return place
         return None
 
-    def lone_client(self, allowed: float) -> str | None:
+    def lone_client(self, counts: RecentCounts, allowed: float) -> str | None:
         """Return a small client that fails while several others meet the objective, or None."""
         host = self.concentration("host")
         requests, failures = self._counts("host")
-        if host is None or requests[host] >= LONE_CLIENT_SHARE * requests.total():
+        # After missed samples, the client's count covers more time than the others' counts of the same ticks.
+        failing = total(tick.failing for tick in self.ticks)
+        in_same_time, _ = counts.between(failing.since, failing.until)
+        if host is None or requests[host] >= LONE_CLIENT_SHARE * max(requests.total(), in_same_time):
             return None
         del requests[host], failures[host]
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
-
-    def failing_hosts(self) -> list[str]:
-        """Return the hosts that have counted a part of the failures that matters."""
-        _, failures = self._counts("host")
-        return [host for host, count in failures.items() if count > NEGLIGIBLE * failures.total()]
 
     def fails_beyond(self, parts: Collection[str]) -> bool:
         """Return whether other parts than these keep having failures that matter."""

@@ -1,15 +1,15 @@
 """Judge one service's traffic at each tick, and measure its outages (pure)."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
-from cfa.detectors.counters.policy import SUSTAINED_SECONDS, TICK_SECONDS
+from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
 from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
-from cfa.detectors.traffic.failure import PartFailure
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.source import SourceTraffic
@@ -54,35 +54,27 @@ class ServiceTraffic(msgspec.Struct):
         part_count = sum(len(source.parts) for source in self.sources.values())
         limits = Limits(
             allowed=_allowed(service),
-            wait_seconds=max(SUSTAINED_SECONDS, service.page_after_seconds or 0.0),
+            wait_seconds=max(TRAFFIC_WAIT_SECONDS, service.page_after_seconds or 0.0),
             false_pages_per_year=false_pages_per_year / max(1, part_count),
         )
         for name, source in self.sources.items():
-            source.is_configured |= name in service.part_labels
+            if name in service.part_labels:
+                source.follow_label(service.part_labels[name], now)
             source.tick(limits, now)
 
         failing = [name for name, source in self.sources.items() if source.failures]
         self.stale = {name for name in failing if self.sources[name].is_stale(now)}
         self.lone_client = None
         if failing == ["clients"]:
-            self.lone_client = self.sources["clients"].places.lone_client(limits.allowed)
+            clients = self.sources["clients"]
+            self.lone_client = clients.places.lone_client(clients.counts, limits.allowed)
 
     # --- The report to the alert ---
 
     def report(self, service: MonitoredService, now: float) -> TrafficReport:
         """Describe the open failures, of which there must be one. Those that are over have their ``end_reason``."""
-        failures = []
-        parts = set()
-        for name, source in self.sources.items():
-            reasons = source.end_reasons(_allowed(service), now)
-            if source.is_configured and name not in service.part_labels:
-                reasons = dict.fromkeys(source.failures, NO_LONGER_WATCHED)
-            may_still_fail = source.misses_failing_host(now)
-            for part, failure in source.failures.items():
-                reported = self._failure(name, part, failure, reasons.get(part, ""), now)
-                failures.append(msgspec.structs.replace(reported, is_failing=True) if may_still_fail else reported)
-            if source.failures:
-                parts |= failing_parts(source)
+        failures = [failure for name in self.sources for failure in self._failures_of(name, service, now)]
+        parts = {part for source in self.sources.values() if source.failures for part in failing_parts(source)}
         charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
         return TrafficReport(
             failures=tuple(failures),
@@ -96,29 +88,35 @@ class ServiceTraffic(msgspec.Struct):
         current = {name: source for name, source in self.sources.items() if name not in self.stale}
         return current if any(source.failures for source in current.values()) else self.sources
 
-    def _failure(
-        self, source: TrafficSource, part: str, failure: PartFailure, end_reason: str, now: float
-    ) -> TrafficFailure:
-        counted = failure.counted
-        severity = failure.severity
-        if self.lone_client and severity == "page":
-            severity = "ticket"
-        return TrafficFailure(
-            source=source,
-            part=part,
-            severity=severity,
-            first_count=counted.first_failing,
-            last_count=counted.last_failing,
-            worked_at=failure.worked_at,
-            share=failure.latest.share,
-            held_share=failure.held_share,
-            held_since=failure.held_since,
-            is_new=failure.found_at == now,
-            has_failed_in_tick=self.sources[source].parts[part].failed_at == now,
-            is_failing=failure.is_failing,
-            is_stale=source in self.stale,
-            end_reason=end_reason,
-        )
+    def _failures_of(self, name: TrafficSource, service: MonitoredService, now: float) -> Iterator[TrafficFailure]:
+        source = self.sources[name]
+        reasons = source.end_reasons(_allowed(service), now)
+        was_removed = source.part_label is not None and name not in service.part_labels
+        if was_removed:
+            reasons = dict.fromkeys(source.failures, NO_LONGER_WATCHED)
+        main_parts = failing_parts(source)
+        for part, failure in source.failures.items():
+            severity = failure.severity
+            if self.lone_client and severity == "page":
+                severity = "ticket"
+            yield TrafficFailure(
+                source=name,
+                part=part,
+                severity=severity,
+                first_count=failure.counted.first_failing,
+                last_count=failure.counted.last_failing,
+                worked_at=failure.worked_at,
+                split_at=source.split_at,
+                share=failure.latest.share,
+                held_share=failure.held_share,
+                held_since=failure.held_since,
+                is_main=part in main_parts,
+                is_new=failure.found_at == now,
+                has_failed_in_tick=source.parts[part].failed_at == now,
+                is_failing=failure.is_failing or source.misses_failing_host(failure),
+                is_stale=name in self.stale,
+                end_reason=reasons.get(part, ""),
+            )
 
     def end_failures(self, report: TrafficReport) -> None:
         """Forget the failures whose end the alert has been told."""

@@ -9,6 +9,7 @@ from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.detectors.counters.policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
 from cfa.detectors.traffic.downtime import RecentCounts, TrafficOutage
 from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
 from cfa.detectors.traffic.part import Limits, PartTraffic
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.tally import Tally, total
@@ -20,25 +21,21 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 MAX_PARTS = 256
 """Further parts count only in the whole. Scraped sources have fewer, so this limits only what is pushed."""
 FORGET_SECONDS = 86_400.0
-UNREAD_SECONDS = 3 * TICK_SECONDS
-"""The collector repeats every ten seconds which targets it can read. After this long without one, it can read none."""
+RELABEL_SECONDS = 1.5 * TICK_SECONDS
+"""Counts by the old ``part`` setting may arrive for this long after a reload."""
 
 
 class SourceTraffic(msgspec.Struct, kw_only=True):
     """One source of one service."""
 
-    is_configured: bool = False
-    """False for counts that are pushed under the service's name without any setting."""
     parts: dict[str, PartTraffic] = {}
     places: Places = msgspec.field(default_factory=Places)
     counts: RecentCounts = msgspec.field(default_factory=RecentCounts)
     outage: TrafficOutage | None = None
-    is_scraped: bool = False
-    read_at: Timestamp = NEVER
-    read_since: Timestamp = NEVER
-    """Some target of a scraped source has been read without a gap from ``read_since`` to ``read_at``."""
-    unread_since: dict[str, Timestamp] = {}
-    """The targets that cannot be read now."""
+    hosts: Hosts = msgspec.field(default_factory=Hosts)
+    part_label: str | None = None
+    split_at: Timestamp = NEVER
+    """The ``part`` setting, which is None if counts are pushed without any setting, and the time of its last change."""
 
     @property
     def failures(self) -> dict[str, PartFailure]:
@@ -56,21 +53,19 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         requested_at = max(part.requested_at for part in self.parts.values())
         return now - requested_at > UNREAD_SECONDS + 2 * sample_seconds
 
-    def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
-        """Note that one of the source's targets was scraped, or could not be."""
-        self.is_scraped = True
-        if not is_read:
-            self.unread_since.setdefault(target, at)
-            return
-        self.unread_since.pop(target, None)
-        if at - self.read_at > UNREAD_SECONDS:
-            self.read_since = at
-        self.read_at = at
+    def follow_label(self, label: str, now: float) -> None:
+        """Note the ``part`` setting. After a change, the whole goes on with the failure of the former parts."""
+        if self.part_label not in (None, label):
+            self.split_at = now
+        self.part_label = label
+        if now - self.split_at <= RELABEL_SECONDS and WHOLE in self.failures:
+            self.parts = {WHOLE: self.parts[WHOLE]}
 
     def add(self, places: Mapping[Dimension, str], good: int, bad: int, covered: Span) -> None:
         """Add a count to its part and to the whole."""
-        self.places.add(places, good, bad)
         count = Tally.of_count(good, bad, covered)
+        self.places.add(places, count)
+        self.hosts.record_heard(places["host"], count.until)
         for name in dict.fromkeys((WHOLE, places["part"])):
             if name not in self.parts and len(self.parts) < MAX_PARTS:
                 self.parts[name] = PartTraffic()
@@ -83,29 +78,25 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             part.tick(limits, now)
             if part.failure is None and now - part.requested_at > FORGET_SECONDS:
                 del self.parts[name]
+        self.hosts.forget_silent(now)
         self.places.tick(self.failing.first_failure_at if self.failures else None, now)
 
     # --- Ends ---
 
-    def misses_failing_host(self, now: float) -> bool:
-        """Return whether a host can no longer be read that was failing. The others' good counts do not speak for it.
-
-        After five minutes, it is taken to be out of service.
-        """
-        since, until = self.failing.last_failing
-        next_sample_by = until + (until - since) + TICK_SECONDS
-        lost_at = [self.unread_since[host] for host in self.places.failing_hosts() if host in self.unread_since]
-        return any(now - VANISHED_SECONDS < at <= next_sample_by for at in lost_at)
+    def misses_failing_host(self, failure: PartFailure) -> bool:
+        """Return whether a failing host has not been heard from since. The others' good counts do not speak for it."""
+        last_failing = failure.counted.last_failing
+        return any(self.hosts.is_missing_after(host, last_failing) for host in self.places.failing_hosts)
 
     def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
         """Return the parts whose failure is over, each with the reason."""
-        if self.misses_failing_host(now):
-            return {}
         failures = self.failures
         whole = failures.get(WHOLE)
         recovered_whole = whole if whole and whole.has_recovered(allowed) else None
         reasons = {}
         for name, failure in failures.items():
+            if self.misses_failing_host(failure):
+                continue
             if failure.has_recovered(allowed) or (recovered_whole and _has_shared_fate(failure, recovered_whole)):
                 reasons[name] = RECOVERED
             elif self._has_no_requests(self.parts[name], failure, now):
@@ -114,8 +105,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     def _has_no_requests(self, part: PartTraffic, failure: PartFailure, now: float) -> bool:
         """Return whether the source has been read for a long time without a request for this part."""
-        read_until = self.read_at if self.is_scraped else now
-        idle_seconds = read_until - max(part.requested_at, self.read_since)
+        read_until = self.hosts.read_at if self.hosts.are_scraped else now
+        idle_seconds = read_until - max(part.requested_at, self.hosts.read_since)
         usual_pause = failure.seconds / failure.counted.requests
         return idle_seconds >= max(VANISHED_SECONDS, PAUSES_VANISHED * usual_pause)
 

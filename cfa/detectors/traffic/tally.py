@@ -49,6 +49,11 @@ class Tally(msgspec.Struct, frozen=True, array_like=True):
         return self.good + self.bad
 
     @property
+    def per_second(self) -> float:
+        """The rate of the requests."""
+        return self.requests / max(1.0, self.until - self.since)
+
+    @property
     def share(self) -> float:
         """The share of the requests that failed."""
         return self.bad / max(1, self.requests)

@@ -20,7 +20,7 @@ def failing_parts_after(seed: int, share: float, elm_afterwards: float) -> set[s
             if tenant == "elm" and second >= 142:
                 failing = elm_afterwards
             bad = int(random.binomial(2 * rate, failing))
-            source.add({"part": tenant}, 2 * rate - bad, bad, (second - 2.0, float(second)))
+            source.add({"part": tenant, "host": "web"}, 2 * rate - bad, bad, (second - 2.0, float(second)))
         if second % 10 == 0:
             source.tick(LIMITS, second)
             for part in source.end_reasons(LIMITS.allowed, second):

@@ -1,0 +1,99 @@
+"""What happens after a first page from traffic: other faults, silent clients and changed settings."""
+
+import pytest
+
+from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
+
+UNSPLIT = {key: value for key, value in COUNTED.items() if key != "part"}
+
+
+def started(service=ALL_THREE, **options):
+    story = TrafficStory({"api": service}, **options)
+    story.per_second = {"acme": 50, "birch": 30, "cedar": 12, "dogwood": 6, "elm": 2}
+    story.play(14)
+    return story
+
+
+def together(*faults):
+    return lambda stream: max(fault(stream) for fault in faults)
+
+
+def tenants_down(*names):
+    return lambda stream: stream.part in names
+
+
+@pytest.mark.parametrize("overlap", [10, -10])
+@pytest.mark.parametrize(
+    ("first", "then"),
+    [
+        pytest.param(tenants_down("cedar"), failing(0.3, source="clients"), id="a tenant, then the balancer"),
+        pytest.param(tenants_down("cedar"), failing(0.3, part="acme"), id="a tenant, then another"),
+        pytest.param(failing(0.2, source="clients"), failing(0.2, source="servers"), id="another source"),
+    ],
+)
+def test_an_acknowledgement_does_not_pass_to_the_fault_that_follows(first, then, overlap):
+    story = started()
+    story.play(60, first)
+    story.acknowledge()
+    story.play(abs(overlap), together(first, then) if overlap > 0 else failing(0))
+    story.play(60, then)
+    assert len(story.pages()) == 2
+    story.acknowledge()
+    story.play(60, then)
+    assert len(story.pages()) == 2
+
+
+@pytest.mark.parametrize("rest", [tenants_down("elm"), failing(0.2, source="clients")])
+def test_what_is_left_of_an_acknowledged_outage_wakes_nobody(rest):
+    story = started()
+    story.play(60, failing(1))
+    story.acknowledge()
+    story.play(90, rest)
+    assert len(story.pages()) == 1
+
+
+def test_a_further_tenant_that_may_not_page_yet_is_named_in_an_update():
+    story = started({"counters": COUNTED})
+    for down in (["elm"], ["elm", "dogwood"]):
+        story.play(60, tenants_down(*down))
+        story.acknowledge()
+    story.play(90, tenants_down("elm", "dogwood", "birch"))
+    assert len(story.pages()) == 2
+    assert story.kinds()[-1] == "update"
+    assert "tenant dogwood, then tenant birch" in story.text(story.to()[-1])
+
+
+def test_a_failing_client_that_falls_silent_has_not_recovered():
+    story = started()
+    story.play(40, failing(1, source="clients", host="az2"))
+    story.hosts["az2"] = 0
+    story.play(90)
+    assert story.kinds() == ["trigger"]
+    story.hosts["az2"] = 0.5
+    story.play(30)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
+@pytest.mark.parametrize(("before", "after"), [(UNSPLIT, COUNTED), (COUNTED, UNSPLIT)])
+def test_a_new_part_setting_neither_pages_again_nor_delays_the_all_clear(before, after):
+    story = started({"counters": before})
+    story.play(180, tenants_down("dogwood"))
+    story.acknowledge()
+    story.restart({"api": {"counters": after}})
+    story.play(80, tenants_down("dogwood"))
+    assert "resolve" not in story.kinds()
+    story.play(40)
+    assert len(story.pages()) == 1
+    assert story.sent[-1].incident.closed_reason == "recovered"
+
+
+@pytest.mark.parametrize(("seconds", "retries", "pages"), [(50, 1, 1), (20, 1, 0), (15, 10, 0)])
+def test_one_sample_a_minute_pages_if_it_shows_half_a_minute_lost(seconds, retries, pages):
+    story = started({"counters": COUNTED}, every=60)
+    usual = story.per_second
+    story.play(106 - seconds)
+    story.per_second = {tenant: rate * retries for tenant, rate in usual.items()}
+    story.play(seconds, failing(1))
+    story.per_second = usual
+    story.play(20)
+    assert len(story.pages()) == pages
