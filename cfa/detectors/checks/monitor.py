@@ -246,7 +246,9 @@ class ServiceMonitor:
             if any(failure.severity == "page" for failure in due):
                 self.joint.take_over(outage)
         elif due:
-            self.joint.open(self.votes.service.name, min(failure.since for failure in due))
+            # A stray error can make a small tenant's share of a general failure look much older than it is.
+            main = [failure for failure in failures if failure.is_main and not is_past(failure)]
+            self.joint.open(self.votes.service.name, min(failure.since for failure in main or due))
 
     def follow_joint(self, now: float) -> None:
         """Bring the joint alert up to date with its members, and end it if nothing fails any more."""

@@ -25,7 +25,9 @@ def failing_parts(source: SourceTraffic) -> set[str]:
     named = failures.keys() - {WHOLE}
     # A mild failure of one tenant must not make a silenced tenant's page into a page for the service.
     paging = {name for name in named if failures[name].severity == "page"}
-    is_general = WHOLE in failures and source.places.fails_beyond(paging or named)
+    # With few requests, chance can prove one part's failure before that of the whole.
+    may_be_general = WHOLE in failures or source.places.do_others_fail_alike(named)
+    is_general = may_be_general and source.places.fails_beyond(paging or named)
     if not named or is_general or (len(paging or named) > 1 and source.places.are_nearly_all(named)):
         return {WHOLE}
     return paging or named

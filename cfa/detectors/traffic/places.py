@@ -114,6 +114,15 @@ class Places(msgspec.Struct):
                 count += 1
         return count > 0 and count >= min(LASTING_TICKS, len(self.ticks))
 
+    def do_others_fail_alike(self, parts: Collection[str]) -> bool:
+        """Return whether the failed share of the other parts matters next to that of these."""
+        requests, failures = self._counts("part")
+        own_requests = sum(requests[part] for part in parts)
+        own_failures = sum(failures[part] for part in parts)
+        own_share = own_failures / max(1, own_requests)
+        others_share = (failures.total() - own_failures) / max(1, requests.total() - own_requests)
+        return others_share > NEGLIGIBLE * own_share
+
     def are_nearly_all(self, parts: Collection[str]) -> bool:
         """Return whether these parts have nearly all requests."""
         requests, _ = self._counts("part")
