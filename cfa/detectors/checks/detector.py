@@ -189,7 +189,7 @@ class CheckDetector:
         monitor.follow_traffic(report, lambda failure: any(outage.explains(failure) for outage in past), at)
         alert = monitor.joint.alert
         if alert and alert.severity == "page":
-            monitor.joint.follow_worsening(alert, self._latest_news_at(monitor, alert, at), at)
+            monitor.joint.follow_worsening(alert, report, self._latest_news_at(monitor, alert, at), at)
 
     def _latest_news_at(self, monitor: ServiceMonitor, alert: Alert, at: float) -> float:
         """Return the time of an alert's latest page, or of the latest news that a check is down everywhere."""

@@ -13,7 +13,7 @@ import msgspec
 
 from cfa.detectors.checks.alert import RECOVERED, RECOVERY_REASONS, Alert, AlertCounts, Signal
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.detectors.checks.next_fault import OUTLASTED_SECONDS, PagedFault
+from cfa.detectors.checks.next_fault import PagedFault
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure, TrafficReport
 from cfa.detectors.checks.traffic_worsening import TrafficWorsening
 from cfa.statistics.spans import Span, Stretch
@@ -23,6 +23,8 @@ from fivenines_core.wire.traffic import EvidenceSource, FailingTraffic
 
 SEVERE_SHARE = 0.5
 MAX_FURTHER_PARTS = 3
+OUTLASTED_SECONDS = 30.0
+"""So long after the checks have recovered, the latest counts no longer describe their outage."""
 
 
 class _End(msgspec.Struct, frozen=True):
@@ -100,12 +102,12 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if current:
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
-    def follow_worsening(self, alert: Alert, told_at: float, now: float) -> None:
+    def follow_worsening(self, alert: Alert, report: TrafficReport, told_at: float, now: float) -> None:
         """Compare a page's traffic with how it was at ``told_at``, when people last had news of the service."""
         self.worsening = self.worsening or TrafficWorsening()
+        self.worsening.follow(report, told_at, now)
         if alert.returns and not alert.is_failing:
             self.worsening.paged = PagedFault()  # the flapping rule decides about the next failure
-        self.worsening.follow(self.failures, told_at, now)
         if alert.traffic:
             latest = self.worsening.further_parts[-MAX_FURTHER_PARTS:]
             alert.traffic = replace(alert.traffic, further_parts=tuple(latest))

@@ -1,61 +1,74 @@
 """Notice when the failure that a page was about has given way to another one (pure).
 
-Tenant elm fails, and somebody acknowledges the page. Just before elm recovers, the load balancer begins to drop
-requests. Had that begun a minute later, it would have had its own page. It must not go without one because the alert
-never ended in between. The same holds if the alert is open only because a failing source can no longer be read.
+Tenant elm fails, and somebody acknowledges the page. Just as elm recovers, the load balancer begins to drop requests.
+Had that begun a minute later, it would have had its own page. It must not go without one because the alert never ended
+in between. The same holds if the alert is open only because something that failed can no longer be read.
 """
-
-from collections.abc import Sequence
 
 import msgspec
 
-from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure
+from cfa.detectors.checks.traffic_report import Spread, TrafficFailure, TrafficReport
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 
-OUTLASTED_SECONDS = 30.0
-"""Requests that fail so long after a failure has ended are no longer its tail."""
+CONFIRM_SECONDS = 10.0
+"""A later count must show the same, because sources and replicas report the end of a failure at different times."""
+MIN_FAILURES = 10
+NEGLIGIBLE = 0.1
+"""A place works if its failed share is smaller than that of all places by this factor."""
 
 
-class _Seen(msgspec.Struct):
-    """The paged failure, as one source counts it."""
+class _PagedSpread(msgspec.Struct, frozen=True):
+    """Where requests failed at the time of the page. A place that had none then is in neither list."""
 
-    parts: list[str]
-    failed_until: Timestamp
-    is_failing: bool = True
+    failing: list[str]
+    failed_share: float
+    working: list[str]
+
+    @classmethod
+    def of(cls, spread: Spread) -> "_PagedSpread":
+        limit = NEGLIGIBLE * spread.share_in(spread.requests)
+        failing = [place for place in spread.requests if spread.share_in([place]) > limit]
+        working = [place for place in spread.requests if spread.share_in([place]) <= limit]
+        return cls(failing, spread.share_in(failing), working)
+
+    def has_moved_to(self, spread: Spread) -> bool:
+        """Return whether the failing places are much better, and most failures are now in those that worked."""
+        are_much_better = spread.share_in(self.failing) < self.failed_share / 2
+        new_failures = spread.failures_in(self.working)
+        return are_much_better and new_failures >= max(MIN_FAILURES, spread.failures_in(self.failing))
 
 
 class PagedFault(msgspec.Struct):
     """The failure of traffic that people were last told about."""
 
-    by_source: dict[TrafficSource, _Seen] = {}
+    spreads: dict[str, _PagedSpread] = {}
+    recovered: set[TrafficSource] = set()
+    """The sources that have shown its end, while the alert stayed open for something that cannot be read."""
+    replaced_by: Timestamp | None = None
+    """The end of the first count that has shown another fault in its place."""
 
-    def follow(self, failures: Sequence[TrafficFailure], told_at: float) -> None:
-        """Note whether it goes on. ``failures`` are those that fail now, by current counts."""
-        for seen in self.by_source.values():
-            seen.is_failing = False
-        older = [each for each in failures if not each.began_after(told_at)]
-        for failure in older:
-            if failure.source not in self.by_source and failure.is_main:
-                parts = [each.part for each in older if each.source == failure.source and each.is_main]
-                self.by_source[failure.source] = _Seen(parts, failure.until)
-            paged = self.by_source.get(failure.source)
-            if paged and failure.part in paged.parts:
-                paged.is_failing = True
-                paged.failed_until = max(paged.failed_until, failure.until)
+    def follow(self, report: TrafficReport, told_at: float) -> TrafficFailure | None:
+        """Take in a tick's report. Return a failure that has replaced this one, if it deserves a page."""
+        still_failing = {each.source for each in report.failures if not each.is_stale} - report.working_sources
+        if not still_failing:
+            self.recovered |= report.working_sources
+        # Checks page within seconds, when not every tenant and replica has counted a failure yet.
+        is_catching_up = all(each.failed_after <= told_at + CONFIRM_SECONDS for each in report.failures)
+        for name, spread in report.spreads.items():
+            if is_catching_up or name not in self.spreads:
+                self.spreads[name] = _PagedSpread.of(spread)
+        has_moved = any(self.spreads[name].has_moved_to(spread) for name, spread in report.spreads.items())
+        with_new_fault = still_failing if has_moved else still_failing & self.recovered
+        if not with_new_fault:
+            self.replaced_by = None
 
-    def successor(self, failures: Sequence[TrafficFailure], told_at: float) -> TrafficFailure | None:
-        """Return a failure that deserves a page, began after ``told_at``, and has outlasted the paged one."""
-        ends = [seen.failed_until for seen in self.by_source.values() if not seen.is_failing]
-        if not ends:
-            return None
-        for failure in failures:
-            has_outlasted = failure.failed_after >= min(ends) + OUTLASTED_SECONDS
-            if has_outlasted and failure.severity == "page" and self._is_another(failure, told_at):
+        for failure in report.failures:
+            is_serious = failure.has_failed_in_tick and failure.deserves_page_now
+            if failure.source not in with_new_fault or not is_serious:
+                continue
+            if self.replaced_by is None:
+                _, self.replaced_by = failure.last_count
+            if failure.until >= self.replaced_by + CONFIRM_SECONDS:
                 return failure
         return None
-
-    def _is_another(self, failure: TrafficFailure, told_at: float) -> bool:
-        # In a general failure, chance decides when a small tenant's first request fails. That is no other fault.
-        was_general = any(WHOLE in seen.parts for seen in self.by_source.values())
-        return failure.began_after(told_at) and (failure.is_main or not was_general)

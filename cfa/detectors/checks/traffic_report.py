@@ -4,6 +4,8 @@ A *part* is a tenant or a route. A *count* is the increase of a counter between 
 apart. So the time of a failed request is known only to lie within its count.
 """
 
+from collections.abc import Collection, Mapping
+
 import msgspec
 
 from cfa.statistics.spans import Span, Stretch
@@ -34,6 +36,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     held_share: float
     held_since: Timestamp
     """At least ``held_share`` has failed for the last half minute or so, and may have done since this time."""
+    deserves_page_now: bool
+    """True if ``held_share`` alone is enough for a page. ``severity`` stays a page when a failure gets milder."""
     is_main: bool
     """True for the parts to which its source's failure is limited, or for the whole if that failure is general."""
     is_new: bool
@@ -80,12 +84,33 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
         return self.worked_at - (until - since) > at
 
 
+class Spread(msgspec.Struct, frozen=True):
+    """The latest requests and their failures by *place*, such as by tenant or by replica."""
+
+    since: float
+    until: float
+    requests: Mapping[str, float]
+    failures: Mapping[str, float]
+
+    def failures_in(self, places: Collection[str]) -> float:
+        """Return the failures of some places together."""
+        return sum(self.failures.get(place, 0) for place in places)
+
+    def share_in(self, places: Collection[str]) -> float:
+        """Return the failed share of some places together, or zero if they have no requests."""
+        requests = sum(self.requests.get(place, 0) for place in places)
+        return self.failures_in(places) / requests if requests else 0.0
+
+
 class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     """The failures of one service's traffic."""
 
     failures: tuple[TrafficFailure, ...]
     parts: tuple[str, ...]
     """The parts to which they are limited. ``WHOLE`` is among them if a source sees a general failure."""
+    spreads: Mapping[str, Spread]
+    working_sources: set[TrafficSource]
+    """The sources whose counts show no failure any more, although one of their failing hosts may be missing."""
     description: FailingTraffic
     stretches: tuple[Stretch, ...]
     """Their downtime so far, by each source that counts for uptime."""

@@ -5,13 +5,11 @@ part fails, and when the paged failure has given way to another (:mod:`~cfa.dete
 :mod:`cfa.incidents.worsening` then treats that like a further check that is down.
 """
 
-from collections.abc import Sequence
-
 import msgspec
 
 from cfa.detectors.checks.chronic import WORSE_FACTOR, WORSE_SHARE
 from cfa.detectors.checks.next_fault import PagedFault
-from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure
+from cfa.detectors.checks.traffic_report import WHOLE, TrafficFailure, TrafficReport
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS, FORGET_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -53,7 +51,7 @@ class TrafficWorsening(msgspec.Struct):
     further_part_at: Timestamp = NEVER
     followed_at: Timestamp = NEVER
 
-    def follow(self, failures: Sequence[TrafficFailure], told_at: float, now: float) -> None:
+    def follow(self, report: TrafficReport, told_at: float, now: float) -> None:
         """Compare a tick's failures with what is known."""
         if told_at > self.told_at:
             self._record_told(told_at)
@@ -61,14 +59,12 @@ class TrafficWorsening(msgspec.Struct):
         oldest = min(now - FORGET_SECONDS, self.followed_at)
         self.known = {part: each for part, each in self.known.items() if each.reached_at >= oldest}
         self.followed_at = now
-        # The whole comes first. If it has got worse, its parts are no further news.
-        failing = sorted((each for each in failures if each.is_failing), key=lambda each: each.part != WHOLE)
-        current = [failure for failure in failing if not failure.is_stale]
-        self.paged.follow(current, self.told_at)
-        if successor := self.paged.successor(current, self.told_at):
+        if successor := self.paged.follow(report, self.told_at):
             self.known = {}
             self._record_news(successor, now)
-        for failure in failing:
+        failing = [each for each in report.failures if each.is_failing and not each.end_reason]
+        # The whole comes first. If it has got worse, its parts are no further news.
+        for failure in sorted(failing, key=lambda each: each.part != WHOLE):
             self._follow(failure, now)
 
     def _record_told(self, at: float) -> None:

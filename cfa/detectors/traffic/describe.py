@@ -25,9 +25,9 @@ def failing_parts(source: SourceTraffic) -> set[str]:
     named = failures.keys() - {WHOLE}
     # A mild failure of one tenant must not make a silenced tenant's page into a page for the service.
     paging = {name for name in named if failures[name].severity == "page"}
-    # With few requests, chance can prove one part's failure before that of the whole.
-    may_be_general = WHOLE in failures or source.places.do_others_fail_alike(named)
-    is_general = may_be_general and source.places.fails_beyond(paging or named)
+    fails_elsewhere_too = WHOLE in failures and source.places.fails_beyond(paging or named)
+    # Small tenants take long to prove their failure, even if they are hit as hard as a large one.
+    is_general = fails_elsewhere_too or source.places.do_others_fail_alike(paging or named)
     if not named or is_general or (len(paging or named) > 1 and source.places.are_nearly_all(named)):
         return {WHOLE}
     return paging or named
@@ -113,7 +113,9 @@ def _share_of(source: SourceTraffic) -> float:
 
 def _worst_parts(source: SourceTraffic) -> tuple[FailedShare, ...]:
     named = {name: failure for name, failure in source.failures.items() if name != WHOLE}
-    still_failing = {name: failure for name, failure in named.items() if failure.is_failing}
+    # A tenant that has given up has not recovered, but it has no share in what fails now.
+    latest = source.places.failing_parts()
+    still_failing = {name: failure for name, failure in named.items() if failure.is_failing and name in latest}
     shares = {name: failure.latest.share for name, failure in (still_failing or named).items()}
     return _worst_first(shares)[:MAX_WORST_PARTS]
 

@@ -153,6 +153,10 @@ class PartFailure(msgspec.Struct, kw_only=True):
         elif lasted_seconds >= TICKET_SECONDS:
             self.severity = "ticket"
 
+    def deserves_page_now(self, allowed: float) -> bool:
+        """Return whether it has paged, and its latest ticks alone would do so too."""
+        return self.severity == "page" and self.held_share >= min(PAGE_FAILURE_RATIO, _paging_share(allowed))
+
     def _deserves_page(self, allowed: float) -> bool:
         if max(self.counted.sure_share, self.held_share) >= PAGE_FAILURE_RATIO:
             return True

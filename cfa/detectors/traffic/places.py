@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.config.policy import LONE_CLIENT_SHARE
+from cfa.detectors.checks.traffic_report import Spread
 from cfa.detectors.traffic.downtime import RecentCounts
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
@@ -78,6 +79,14 @@ class Places(msgspec.Struct):
             counts.failures.update(tick.failures.get(dimension, {}))
         return counts
 
+    def spread(self, dimension: Dimension, oldest: float) -> Spread | None:
+        """Return the counts of the ticks from ``oldest`` on, or None if none of them has had a failure."""
+        latest = Places([tick for tick in self.ticks if tick.at >= oldest])
+        if not latest.ticks:
+            return None
+        failing = total(tick.failing for tick in latest.ticks)
+        return Spread(failing.since, failing.until, *latest._counts(dimension))
+
     def concentration(self, dimension: Dimension) -> str | None:
         """Return the one place that has nearly all failures while others work, or None."""
         requests, failures = self._counts(dimension)
@@ -104,6 +113,10 @@ class Places(msgspec.Struct):
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
 
+    def failing_parts(self) -> set[str]:
+        """Return the parts that have a failure in the latest ticks."""
+        return {part for tick in self.ticks[-LASTING_TICKS:] for part in tick.failures["part"]}
+
     def fails_beyond(self, parts: Collection[str]) -> bool:
         """Return whether other parts than these keep having failures that matter."""
         count = 0
@@ -115,13 +128,14 @@ class Places(msgspec.Struct):
         return count > 0 and count >= min(LASTING_TICKS, len(self.ticks))
 
     def do_others_fail_alike(self, parts: Collection[str]) -> bool:
-        """Return whether the failed share of the other parts matters next to that of these."""
+        """Return whether the other parts keep failing, with at least half of the share of these."""
         requests, failures = self._counts("part")
         own_requests = sum(requests[part] for part in parts)
         own_failures = sum(failures[part] for part in parts)
         own_share = own_failures / max(1, own_requests)
         others_share = (failures.total() - own_failures) / max(1, requests.total() - own_requests)
-        return others_share > NEGLIGIBLE * own_share
+        failing_ticks = [tick for tick in self.ticks if tick.failures["part"].keys() - parts]
+        return len(failing_ticks) >= LASTING_TICKS and others_share >= own_share / 2
 
     def are_nearly_all(self, parts: Collection[str]) -> bool:
         """Return whether these parts have nearly all requests."""

@@ -13,6 +13,7 @@ from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.source import SourceTraffic
+from cfa.detectors.traffic.spread import spreads_of
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.spans import Span
 from fivenines_core.model.formatting import failed_percent
@@ -76,16 +77,24 @@ class ServiceTraffic(msgspec.Struct):
         failures = [failure for name in self.sources for failure in self._failures_of(name, service, now)]
         parts = {part for source in self.sources.values() if source.failures for part in failing_parts(source)}
         charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
+        current = self._current_sources()
+        allowed = _allowed(service)
+        working = {name for name, each in current.items() if each.failures.keys() == each.recovered_parts(allowed)}
         return TrafficReport(
             failures=tuple(failures),
             parts=tuple(sorted(parts)),
+            spreads=spreads_of(current, now),
+            working_sources=working,
             description=describe(self._sources_to_describe(), service.part_labels, self.lone_client),
             stretches=tuple(stretch for outage in charged if outage for stretch in outage.stretches),
         )
 
+    def _current_sources(self) -> dict[TrafficSource, SourceTraffic]:
+        return {name: source for name, source in self.sources.items() if name not in self.stale}
+
     def _sources_to_describe(self) -> dict[TrafficSource, SourceTraffic]:
         """Return the sources with current counts, unless only a stale one has a failure."""
-        current = {name: source for name, source in self.sources.items() if name not in self.stale}
+        current = self._current_sources()
         return current if any(source.failures for source in current.values()) else self.sources
 
     def _failures_of(self, name: TrafficSource, service: MonitoredService, now: float) -> Iterator[TrafficFailure]:
@@ -110,6 +119,7 @@ class ServiceTraffic(msgspec.Struct):
                 share=failure.latest.share,
                 held_share=failure.held_share,
                 held_since=failure.held_since,
+                deserves_page_now=not self.lone_client and failure.deserves_page_now(_allowed(service)),
                 is_main=part in main_parts,
                 is_new=failure.found_at == now,
                 has_failed_in_tick=source.parts[part].failed_at == now,

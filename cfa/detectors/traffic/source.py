@@ -47,11 +47,15 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """A tally whose times are those of all open failures. Its counts mean nothing, as the whole is among them."""
         return total(failure.counted for failure in self.failures.values())
 
+    @property
+    def sample_seconds(self) -> float:
+        """The time between two samples of a failing source."""
+        return max(failure.sample_seconds for failure in self.failures.values())
+
     def is_stale(self, now: float) -> bool:
         """Return whether a failing source has had no counts for much longer than is usual."""
-        sample_seconds = max(failure.sample_seconds for failure in self.failures.values())
         requested_at = max(part.requested_at for part in self.parts.values())
-        return now - requested_at > UNREAD_SECONDS + 2 * sample_seconds
+        return now - requested_at > UNREAD_SECONDS + 2 * self.sample_seconds
 
     def follow_label(self, label: str, now: float) -> None:
         """Note the ``part`` setting. After a change, the whole goes on with the failure of the former parts."""
@@ -88,16 +92,22 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         last_failing = failure.counted.last_failing
         return any(self.hosts.is_missing_after(host, last_failing) for host in self.places.failing_hosts)
 
+    def recovered_parts(self, allowed: float) -> set[str]:
+        """Return the parts with an open failure whose counts show that it is over."""
+        failures = self.failures
+        recovered = {name for name, failure in failures.items() if failure.has_recovered(allowed)}
+        if WHOLE in recovered:
+            recovered |= {name for name, failure in failures.items() if _has_shared_fate(failure, failures[WHOLE])}
+        return recovered
+
     def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
         """Return the parts whose failure is over, each with the reason."""
-        failures = self.failures
-        whole = failures.get(WHOLE)
-        recovered_whole = whole if whole and whole.has_recovered(allowed) else None
+        recovered = self.recovered_parts(allowed)
         reasons = {}
-        for name, failure in failures.items():
+        for name, failure in self.failures.items():
             if self.misses_failing_host(failure):
                 continue
-            if failure.has_recovered(allowed) or (recovered_whole and _has_shared_fate(failure, recovered_whole)):
+            if name in recovered:
                 reasons[name] = RECOVERED
             elif self._has_no_requests(self.parts[name], failure, now):
                 reasons[name] = NO_RECENT_RESULTS

@@ -26,13 +26,16 @@ def tenants_down(*names):
 @pytest.mark.parametrize(
     ("first", "then"),
     [
-        pytest.param(tenants_down("cedar"), failing(0.3, source="clients"), id="a tenant, then the balancer"),
+        pytest.param(tenants_down("cedar"), failing(0.1, source="clients"), id="a tenant, then the balancer"),
         pytest.param(tenants_down("cedar"), failing(0.3, part="acme"), id="a tenant, then another"),
         pytest.param(failing(0.2, source="clients"), failing(0.2, source="servers"), id="another source"),
+        pytest.param(failing(0.2, source="clients"), failing(0.05), id="the balancer, then the servers"),
+        pytest.param(tenants_down("dogwood"), failing(0.2), id="a tenant, then all"),
+        pytest.param(failing(0.4, host="az1"), failing(0.4, host="az2"), id="a replica, then another"),
     ],
 )
 def test_an_acknowledgement_does_not_pass_to_the_fault_that_follows(first, then, overlap):
-    story = started()
+    story = started(ALL_THREE | {"clients": UNSPLIT | {"scrape": "10.0.0.2:9090"}})
     story.play(60, first)
     story.acknowledge()
     story.play(abs(overlap), together(first, then) if overlap > 0 else failing(0))
@@ -41,6 +44,35 @@ def test_an_acknowledgement_does_not_pass_to_the_fault_that_follows(first, then,
     story.acknowledge()
     story.play(60, then)
     assert len(story.pages()) == 2
+
+
+@pytest.mark.parametrize("first", [failing(0.4, host="az1"), failing(0.4)])
+def test_a_failing_host_that_has_gone_does_not_hide_a_later_fault(first):
+    story = started()
+    story.play(60, first)
+    story.acknowledge()
+    story.hosts["az1"] = 0
+    story.play(60)
+    story.play(70, failing(0.3))
+    assert len(story.pages()) == 2
+
+
+def test_a_failing_tenant_that_has_given_up_does_not_hide_a_later_fault():
+    story = started()
+    story.play(60, tenants_down("cedar"))
+    story.acknowledge()
+    story.per_second["cedar"] = 0
+    story.play(60)
+    story.play(70, failing(0.3, part="acme"))
+    assert len(story.pages()) == 2
+    assert "cedar 100 %" not in story.text(story.to()[-1])
+
+
+def test_a_general_failure_is_not_put_down_to_the_only_large_tenant():
+    story = TrafficStory({"api": {"counters": COUNTED}})
+    story.per_second = {"acme": 80} | {f"small{number}": 0.2 + number / 100 for number in range(20)}
+    story.play(50, failing(0.35))
+    assert story.sent[0].incident.scope == {"service": "api"}
 
 
 @pytest.mark.parametrize("rest", [tenants_down("elm"), failing(0.2, source="clients")])
