@@ -371,8 +371,10 @@ class CheckDetector:
             return []
         monitor = self.monitor(service)
         failures = extent.total_failures(monitor, alert, self._now())
-        if alert.traffic and monitor.joint.worsening:
-            failures += extent.hidden_returns(monitor, failures, self._now())
+        status = self._triage.alert(incident.id, service)
+        if status and alert.traffic and monitor.joint.worsening:
+            known_at = max(status.changed_at, status.acknowledged_at or NEVER)
+            failures += extent.lasting_returns(monitor, alert, known_at, self._now())
             failures += monitor.joint.worsening.as_failures()
         return failures
 

@@ -3,16 +3,15 @@
 A *target* is one check at one address, and its *votes* are the latest results of each location.
 """
 
-from collections.abc import Sequence
-
 from cfa.detectors.checks.alert import NO_ADDRESS, Alert, TargetKey
 from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.incidents.evidence import TotalFailure
-from cfa.incidents.worsening import CATCHING_UP_SECONDS, PAGE_AGAIN_SECONDS
+from cfa.incidents.worsening import CATCHING_UP_SECONDS
 from cfa.statistics.spans import Span
+from fivenines_core.wire.flapping import RETURN_PAGE_SECONDS
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 
@@ -41,17 +40,22 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
     return failures
 
 
-def hidden_returns(monitor: ServiceMonitor, down: Sequence[TotalFailure], now: float) -> list[TotalFailure]:
-    """Return the checks that are ``down`` again, in an alert that a source without counts has kept open.
+def lasting_returns(monitor: ServiceMonitor, alert: Alert, known_at: float, now: float) -> list[TotalFailure]:
+    """Return the checks that have been down again for two minutes, in an alert that traffic has kept open meanwhile.
 
-    Had the alert ended with their recovery, this would be a return, and page if it lasts. Under a new name, each makes
-    the alert worse instead.
+    Had the alert ended with their recovery, this would be a return that pages. Under a new name, each makes the alert
+    worse instead, unless it was down already at ``known_at``, the time of the latest page or acknowledgement.
     """
-    joint = monitor.joint
-    if joint.checks_up_since == NEVER or not any(each.is_stale and each.is_failing for each in joint.failures):
+    up_since = monitor.joint.checks_up_since
+    is_under_flapping_rule = alert.returns is not None and alert.returns.since > up_since
+    if up_since == NEVER or is_under_flapping_rule:
         return []
-    lasting = [each for each in down if joint.checks_up_since < each.since <= now - PAGE_AGAIN_SECONDS]
-    return [TotalFailure(f"{each.check} again", each.since, each.worked_at, each.has_lasted) for each in lasting]
+    returns = []
+    for failure in total_failures(monitor, alert, now):
+        if max(up_since, known_at) < failure.since <= now - RETURN_PAGE_SECONDS:
+            name = f"{failure.check} again at {failure.since:.0f}"
+            returns.append(TotalFailure(name, failure.since, failure.worked_at, failure.has_lasted))
+    return returns
 
 
 def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:

@@ -4,15 +4,16 @@ from collections.abc import Mapping
 
 from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.detectors.counters.policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
+from cfa.detectors.traffic.downtime import SAME_FAULT_FACTOR
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.tally import Tally, total
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
 
 MAX_WORST_PARTS = 3
-SAME_FAULT_FACTOR = 1.5
-"""If one source sees up to this many times the other's share, the other's diagnosis holds for both."""
 MIN_UNEXPLAINED_SHARE = 0.03
 """If one source sees this much more of all requests fail, the failure is not limited to the other's parts."""
+MIN_FAILURES_TO_COMPARE = 10
+"""With fewer failures of late, chance would decide at each tick whether the other source sees them too."""
 MIN_MISSING_FAILURES = 5
 """A source is called healthy only if it would have counted this many failures at the worst source's share."""
 
@@ -43,9 +44,11 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
 
     # The other source may see the failure too, although its own test has not proved that yet.
     healthy = []
-    latest = _latest(worst)
+    compared = _latest(worst)
+    if compared.bad < MIN_FAILURES_TO_COMPARE:
+        compared = _counted(worst)
     for name in sorted(sources.keys() - failing.keys()):
-        requests, failures = sources[name].counts.between(latest.since, latest.until)
+        requests, failures = sources[name].counts.between(compared.since, compared.until)
         expected = worst_share * requests
         if failures >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
             shares[name] = failures / requests

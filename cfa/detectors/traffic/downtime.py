@@ -10,10 +10,12 @@ from typing import NamedTuple
 import msgspec
 
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.statistics.spans import Span, Stretch, clip, length
+from cfa.statistics.spans import Span, Stretch, clip, length, union
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 
 MINUTE = 60
+SAME_FAULT_FACTOR = 1.5
+"""If one source sees up to this many times the other's share, both see the same fault."""
 GAP_SECONDS = 70.0
 """A count that covers more than this follows missed samples."""
 JOINED_SECONDS = 10.0
@@ -23,22 +25,44 @@ SETTLED_SECONDS = 240.0
 KEPT_SECONDS = SETTLED_SECONDS + 2 * MINUTE
 
 
+class KnownTimes(NamedTuple):
+    """What is known about the time of a failure, more exactly than a source's own counts show it."""
+
+    totally_down: Sequence[Span] = ()
+    """The times in which all checks were down everywhere."""
+    by_quicker_source: Sequence[Stretch] = ()
+
+    def edges(self, start: float, end: float) -> set[float]:
+        """Return the moments in a period at which a failure is known to have begun or ended."""
+        spans = [*self.totally_down, *union(stretch.span for stretch in self.by_quicker_source)]
+        return {at for span in spans for at in span if start < at < end}
+
+
+_NOTHING_KNOWN = KnownTimes()
+
+
 class _Count(NamedTuple):
     since: Timestamp
     until: Timestamp
     requests: int
     failures: int
 
-    def failing_times(self, totally_down: Sequence[Span]) -> list[Span]:
+    def failing_times(self, known: KnownTimes) -> list[Span]:
         """Return the times from which its failures are taken to be."""
-        down = clip(totally_down, self.since, self.until)
+        down = clip(known.totally_down, self.since, self.until)
         seconds = self.until - self.since
         downtime_seconds = seconds * self.failures / self.requests
         # A count across a pause of fivenines also has the failures of a time in which no check ran.
         have_checks_missed_some = seconds > GAP_SECONDS and downtime_seconds > length(down) + JOINED_SECONDS
-        if not down or have_checks_missed_some:
-            return [(self.since, self.until)]
-        return down
+        if down and not have_checks_missed_some:
+            return down
+
+        # Spread over the whole count, a failure that a quicker source has timed would be charged beside itself.
+        quicker = [each for each in known.by_quicker_source if each.start < self.until and self.since < each.end]
+        seen = [Stretch(max(each.start, self.since), min(each.end, self.until), each.share) for each in quicker]
+        if seen and downtime_seconds <= SAME_FAULT_FACTOR * sum(stretch.seconds for stretch in seen):
+            return [stretch.span for stretch in seen]
+        return [(self.since, self.until)]
 
     def joined_with(self, other: "_Count") -> "_Count":
         return _Count(
@@ -79,10 +103,10 @@ class RecentCounts(msgspec.Struct):
                 kept.append(count)
         self.counts = kept
 
-    def between(self, start: float, end: float, totally_down: Sequence[Span] = ()) -> tuple[float, float]:
+    def between(self, start: float, end: float, known: KnownTimes = _NOTHING_KNOWN) -> tuple[float, float]:
         """Return the requests and the failures in a time, taking each count to be spread evenly.
 
-        If all checks were ``totally_down`` in a part of a count's time, its failures are taken to be from that part.
+        If a failure is ``known`` to lie in a part of a count's time, its failures are taken to be from that part.
         """
         requests = 0.0
         failures = 0.0
@@ -91,7 +115,7 @@ class RecentCounts(msgspec.Struct):
                 continue
             covered = [(count.since, count.until)]
             requests += count.requests * _fraction_in(covered, start, end)
-            failures += count.failures * _fraction_in(count.failing_times(totally_down), start, end)
+            failures += count.failures * _fraction_in(count.failing_times(known), start, end)
         return requests, failures
 
 
@@ -136,15 +160,15 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
         so_far = scope if self.scope is None else self.scope
         self.scope = {key: value for key, value in so_far.items() if scope.get(key) == value}
 
-    def measure(self, counts: RecentCounts, totally_down: Sequence[Span], now: float) -> None:
+    def measure(self, counts: RecentCounts, known: KnownTimes, now: float) -> None:
         """Bring the downtime up to ``until``."""
         start = self.unsettled_since
         edges = {start, self.until, *range(int(start) + MINUTE, int(self.until), MINUTE)}
-        edges.update(at for span in clip(totally_down, start, self.until) for at in span)
+        edges |= known.edges(start, self.until)
         share = self.idle_share
         self.unsettled = []
         for since, until in pairwise(sorted(edges)):
-            requests, failures = counts.between(since, until, totally_down)
+            requests, failures = counts.between(since, until, known)
             if requests:
                 share = min(1.0, failures / requests)
             stretch = Stretch(float(since), float(until), share)

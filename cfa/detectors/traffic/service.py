@@ -9,13 +9,13 @@ from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
-from cfa.detectors.traffic.downtime import KEPT_SECONDS, TrafficOutage
+from cfa.detectors.traffic.downtime import KEPT_SECONDS, KnownTimes, TrafficOutage
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.spread import spreads_of
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.statistics.spans import Span
+from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.wire.traffic import OTHER, UNSPLIT, FailingTraffic, TrafficSource
@@ -164,9 +164,18 @@ class ServiceTraffic(msgspec.Struct):
             outage.is_lone_client = is_lone_client
             outage.until = max(outage.until, until)
             outage.is_reported |= any(failure.severity != "watch" for failure in source.failures.values())
-            outage.measure(source.counts, totally_down, now)
+            source.latest_sample_seconds = source.sample_seconds
+            outage.measure(source.counts, KnownTimes(totally_down, self._by_quicker_source(source)), now)
             source.outage = outage
+            source.latest_downtime = tuple(each for each in outage.stretches if each.end > now - KEPT_SECONDS)
         return replaced
+
+    def _by_quicker_source(self, source: SourceTraffic) -> Sequence[Stretch]:
+        """Return the latest downtime by the other source, if that is sampled at least twice as often."""
+        for other in self.sources.values():
+            if 2 * other.latest_sample_seconds <= source.latest_sample_seconds:
+                return other.latest_downtime
+        return ()
 
     def widen_scopes(self, service: str, description: FailingTraffic) -> None:
         """Note where the reported outages are, once the counts can show that, and until they recover."""

@@ -15,7 +15,7 @@ from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.statistics.objective import jeffreys_interval
-from cfa.statistics.spans import Span
+from cfa.statistics.spans import Span, Stretch
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 MAX_PARTS = 256
@@ -32,6 +32,9 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     places: Places = msgspec.field(default_factory=Places)
     counts: RecentCounts = msgspec.field(default_factory=RecentCounts)
     outage: TrafficOutage | None = None
+    latest_downtime: tuple[Stretch, ...] = ()
+    latest_sample_seconds: float = 0.0
+    """Those of its latest outage. They outlive it, to date the failures that a slower source reports later."""
     hosts: Hosts = msgspec.field(default_factory=Hosts)
     part_label: str | None = None
     split_at: Timestamp = NEVER
@@ -103,12 +106,14 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
         """Return the parts whose failure is over, each with the reason."""
         recovered = self.recovered_parts(allowed)
+        # A host that went silent while it failed may be dead, or may still fail its requests.
+        is_confirmed = all(host in self.hosts.heard_at for host in self.places.failing_hosts)
         reasons = {}
         for name, failure in self.failures.items():
             if self.misses_failing_host(failure):
                 continue
             if name in recovered:
-                reasons[name] = RECOVERED
+                reasons[name] = RECOVERED if is_confirmed else NO_RECENT_RESULTS
             elif self._has_no_requests(self.parts[name], failure, now):
                 reasons[name] = NO_RECENT_RESULTS
         return reasons

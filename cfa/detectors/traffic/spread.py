@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from cfa.detectors.checks.traffic_report import Spread
-from cfa.detectors.traffic.describe import SAME_FAULT_FACTOR
+from cfa.detectors.traffic.downtime import SAME_FAULT_FACTOR
 from cfa.detectors.traffic.source import SourceTraffic
 from fivenines_core.wire.traffic import TrafficSource
 

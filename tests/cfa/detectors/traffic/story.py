@@ -40,7 +40,8 @@ class TrafficStory(Story):
 
     def __init__(self, services=None, *, every=2, delay=0, **sections) -> None:
         super().__init__(services or {"api": ALL_THREE}, **sections)
-        self.every, self.delay = every, delay
+        self.every = dict.fromkeys(ROLES, every)
+        self.delay = delay
         self.per_second = dict(PER_SECOND)
         self.hosts = {"az1": 0.5, "az2": 0.5}
         self.unreadable: set[str] = set()
@@ -71,7 +72,7 @@ class TrafficStory(Story):
             requests = self.per_second[stream.part] * self.hosts[stream.host]
             self._uncounted[stream][Outcome.SERVER_FAULT] += requests * fault(stream)
             self._uncounted[stream][Outcome.SUCCESS] += requests * (1 - fault(stream))
-        if (self.second + 1) % self.every == 0:
+        if (self.second + 1) % self.every[source] == 0:
             readings = tuple(self._sample(stream, vantage) for stream in streams)
             self._under_way[self.second + self.delay].append({"vantage": vantage, "readings": readings})
 
@@ -84,7 +85,9 @@ class TrafficStory(Story):
         series = Series(
             vantage=vantage, host=stream.host, zone=stream.host, operation=OperationClass.CHECK, table=table
         )
-        return Reading(series=series, at=int(START) + self.second, counts=counts, covered_seconds=self.every)
+        return Reading(
+            series=series, at=int(START) + self.second, counts=counts, covered_seconds=self.every[stream.source]
+        )
 
     def pages(self, destination: str = "log") -> list[int]:
         """Return the second of each page."""

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
 
 UNSPLIT = {key: value for key, value in COUNTED.items() if key != "part"}
@@ -86,8 +87,8 @@ def test_what_is_left_of_an_acknowledged_outage_wakes_nobody(rest):
 
 def test_a_further_tenant_that_may_not_page_yet_is_named_in_an_update():
     story = started({"counters": COUNTED})
-    for down in (["elm"], ["elm", "dogwood"]):
-        story.play(60, tenants_down(*down))
+    for tenants in (["elm"], ["elm", "dogwood"]):
+        story.play(60, tenants_down(*tenants))
         story.acknowledge()
     story.play(90, tenants_down("elm", "dogwood", "birch"))
     assert len(story.pages()) == 2
@@ -129,3 +130,35 @@ def test_one_sample_a_minute_pages_if_it_shows_half_a_minute_lost(seconds, retri
     story.per_second = usual
     story.play(20)
     assert len(story.pages()) == pages
+
+
+def test_a_failing_host_that_never_reports_again_is_no_all_clear():
+    story = started({"counters": COUNTED}, every=10)
+    story.play(60, failing(1, host="az2"))
+    story.hosts["az2"] = 0
+    story.play(330)
+    assert story.sent[-1].incident.closed_reason == "no_recent_results"
+
+
+@pytest.mark.parametrize(("is_taken_again", "pages"), [(False, 2), (True, 1)])
+def test_checks_that_stay_down_again_page_although_slow_counts_have_kept_the_alert_open(is_taken_again, pages):
+    story = started({"counters": COUNTED}, every=60)
+    story.play(60, failing(1), down("api"))
+    if not is_taken_again:
+        story.acknowledge()
+    story.play(60)
+    story.play(20, failing(1), down("api"))
+    if is_taken_again:
+        story.acknowledge()
+    story.play(260, failing(1), down("api"))
+    assert len(story.pages()) == pages
+
+
+@pytest.mark.parametrize("start", [70, 100, 118])
+def test_a_failure_that_a_quick_and_a_slow_source_see_is_charged_once(start):
+    story = started()
+    story.every["clients"] = 60
+    story.play(start - 14)
+    story.play(60, failing(0.5))
+    story.play(90)
+    assert story.downtime() == pytest.approx(30, abs=1)
