@@ -19,7 +19,7 @@ NEGLIGIBLE = 0.1
 
 
 class _PagedSpread(msgspec.Struct, frozen=True):
-    """Where requests failed at the time of the page. A place that had none then is in neither list."""
+    """The places that failed and that worked at the page. One without requests is in neither list."""
 
     failing: list[str]
     failed_share: float
@@ -43,23 +43,23 @@ class PagedFault(msgspec.Struct):
     """The failure of traffic that people were last told about."""
 
     spreads: dict[str, _PagedSpread] = {}
-    recovered: set[TrafficSource] = set()
-    """The sources that have shown its end, while the alert stayed open for something that cannot be read."""
+    seen_by: set[TrafficSource] = set()
+    have_worked: set[TrafficSource] = set()
+    """The sources that have seen it, and those that have worked since. What the latter see next is another fault."""
     replaced_by: Timestamp | None = None
     """The end of the first count that has shown another fault in its place."""
 
     def follow(self, report: TrafficReport, told_at: float) -> TrafficFailure | None:
         """Take in a tick's report. Return a failure that has replaced this one, if it deserves a page."""
-        still_failing = {each.source for each in report.failures if not each.is_stale} - report.working_sources
-        if not still_failing:
-            self.recovered |= report.working_sources
+        self._follow_sources(report, told_at)
         # Checks page within seconds, when not every tenant and replica has counted a failure yet.
         is_catching_up = all(each.failed_after <= told_at + CONFIRM_SECONDS for each in report.failures)
         for name, spread in report.spreads.items():
             if is_catching_up or name not in self.spreads:
                 self.spreads[name] = _PagedSpread.of(spread)
         has_moved = any(self.spreads[name].has_moved_to(spread) for name, spread in report.spreads.items())
-        with_new_fault = still_failing if has_moved else still_failing & self.recovered
+        failing = {each.source for each in report.failures if not each.is_stale} - report.working_sources
+        with_new_fault = failing if has_moved else failing & self.have_worked
         if not with_new_fault:
             self.replaced_by = None
 
@@ -72,3 +72,11 @@ class PagedFault(msgspec.Struct):
             if failure.until >= self.replaced_by + CONFIRM_SECONDS:
                 return failure
         return None
+
+    def _follow_sources(self, report: TrafficReport, told_at: float) -> None:
+        older = {failure.source for failure in report.failures if not failure.began_after(told_at)}
+        # A source whose counts of the paged failure arrive late has only seemed to work.
+        self.have_worked -= older - self.seen_by
+        self.seen_by |= older
+        if self.seen_by:
+            self.have_worked |= report.working_sources

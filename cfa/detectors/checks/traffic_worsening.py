@@ -54,7 +54,7 @@ class TrafficWorsening(msgspec.Struct):
     def follow(self, report: TrafficReport, told_at: float, now: float) -> None:
         """Compare a tick's failures with what is known."""
         if told_at > self.told_at:
-            self._record_told(told_at)
+            self._start_comparing_at(told_at)
         # What held at the previous tick is still known, even if the engine was away or the clock has jumped since.
         oldest = min(now - FORGET_SECONDS, self.followed_at)
         self.known = {part: each for part, each in self.known.items() if each.reached_at >= oldest}
@@ -67,13 +67,13 @@ class TrafficWorsening(msgspec.Struct):
         for failure in sorted(failing, key=lambda each: each.part != WHOLE):
             self._follow(failure, now)
 
-    def _record_told(self, at: float) -> None:
+    def _start_comparing_at(self, at: float) -> None:
         self.told_at = at
         self.paged = PagedFault()
 
     def _record_news(self, failure: TrafficFailure, now: float) -> None:
         self.count += 1
-        self._record_told(now)
+        self._start_comparing_at(now)
         self.known[failure.part] = _Known(failure.share, now, news_at=now, number=self.count)
 
     def _follow(self, failure: TrafficFailure, now: float) -> None:

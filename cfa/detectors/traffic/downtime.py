@@ -26,7 +26,7 @@ KEPT_SECONDS = SETTLED_SECONDS + 2 * MINUTE
 
 
 class KnownTimes(NamedTuple):
-    """What is known about the time of a failure, more exactly than a source's own counts show it."""
+    """The times of a failure by other sources, which are more exact than a source's own counts."""
 
     totally_down: Sequence[Span] = ()
     """The times in which all checks were down everywhere."""

@@ -22,7 +22,7 @@ class Hosts(msgspec.Struct, kw_only=True):
     """Some target has been read without a gap from ``read_since`` to ``read_at``."""
     unread_since: dict[str, Timestamp] = {}
     """The targets that cannot be read now."""
-    heard_at: dict[str, Timestamp] = {}
+    reported_at: dict[str, Timestamp] = {}
     """When each host was last read, or had a request."""
 
     def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
@@ -35,22 +35,22 @@ class Hosts(msgspec.Struct, kw_only=True):
         if at - self.read_at > UNREAD_SECONDS:
             self.read_since = at
         self.read_at = at
-        self.record_heard(target, at)
+        self.record_report(target, at)
 
-    def record_heard(self, host: str, at: float) -> None:
+    def record_report(self, host: str, at: float) -> None:
         """Note that a host's requests are known up to a time."""
-        self.heard_at[host] = max(at, self.heard_at.get(host, NEVER))
+        self.reported_at[host] = max(at, self.reported_at.get(host, NEVER))
 
     def forget_silent(self, now: float) -> None:
         """Forget the hosts that have been silent for five minutes. They are taken to be out of service."""
-        self.heard_at = {host: at for host, at in self.heard_at.items() if at > now - VANISHED_SECONDS}
+        self.reported_at = {host: at for host, at in self.reported_at.items() if at > now - VANISHED_SECONDS}
 
     def is_missing_after(self, host: str, count: Span) -> bool:
         """Return whether a host is still in service, but nothing is known of its requests after the time of a count."""
-        if host not in self.heard_at:
+        if host not in self.reported_at:
             return False
         since, until = count
         # A target is reported as readable until its next scrape fails.
         next_sample_by = until + (until - since) + TICK_SECONDS
         has_lost_next_sample = host in self.unread_since and self.unread_since[host] <= next_sample_by
-        return has_lost_next_sample or self.heard_at[host] <= until
+        return has_lost_next_sample or self.reported_at[host] <= until

@@ -113,6 +113,10 @@ class Places(msgspec.Struct):
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
 
+    def ticks_with_failures_beyond(self, host: str) -> list[float]:
+        """Return the times of the ticks in which any other host had a failure."""
+        return [tick.at for tick in self.ticks if tick.failures["host"].keys() - {host}]
+
     def failing_parts(self) -> set[str]:
         """Return the parts that have a failure in the latest ticks."""
         return {part for tick in self.ticks[-LASTING_TICKS:] for part in tick.failures["part"]}

@@ -18,6 +18,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import OTHER, UNSPLIT, FailingTraffic, TrafficSource
 
 MIN_ALLOWED = 1e-9
@@ -30,6 +31,8 @@ class ServiceTraffic(msgspec.Struct):
     sources: dict[TrafficSource, SourceTraffic] = {}
     probes: dict[str, OwnProbes] = {}
     lone_client: str | None = None
+    alone_at: Timestamp = NEVER
+    """The latest tick in which nothing else failed than the lone client."""
     stale: set[TrafficSource] = set()
     """The sources that were failing when their counts stopped."""
 
@@ -65,10 +68,28 @@ class ServiceTraffic(msgspec.Struct):
 
         failing = [name for name, source in self.sources.items() if source.failures]
         self.stale = {name for name in failing if self.sources[name].is_stale(now)}
-        self.lone_client = None
-        if failing == ["clients"]:
-            clients = self.sources["clients"]
-            self.lone_client = clients.places.lone_client(clients.counts, limits.allowed)
+        self._follow_lone_client(limits.allowed, now)
+
+    def _follow_lone_client(self, allowed: float, now: float) -> None:
+        clients = self.sources.get("clients")
+        if clients is None or not clients.failures:
+            self.lone_client = None
+            return
+        at_servers = self.sources["servers"].failures.values() if "servers" in self.sources else ()
+        if not at_servers and (found := clients.places.lone_client(clients.counts, allowed)):
+            self.lone_client = found
+            self.alone_at = now
+            return
+        if self.lone_client is None:
+            return
+
+        # The client has failed for long enough to page. A blip elsewhere must not make use of that.
+        lengths = [failure.seconds for failure in at_servers]
+        if ticks := clients.places.ticks_with_failures_beyond(self.lone_client):
+            lengths.append(ticks[-1] - ticks[0] + TICK_SECONDS)
+        is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS
+        if not is_blip:
+            self.lone_client = None
 
     # --- The report to the alert ---
 
@@ -76,6 +97,10 @@ class ServiceTraffic(msgspec.Struct):
         """Describe the open failures, of which there must be one. Those that are over have their ``end_reason``."""
         failures = [failure for name in self.sources for failure in self._failures_of(name, service, now)]
         parts = {part for source in self.sources.values() if source.failures for part in failing_parts(source)}
+        description = describe(self._sources_to_describe(), service.part_labels, self.lone_client)
+        # To a balancer that knows no tenants, one tenant's failure looks like a general one.
+        if description.only_part:
+            parts = {description.only_part}
         charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
         current = self._current_sources()
         allowed = _allowed(service)
@@ -85,7 +110,7 @@ class ServiceTraffic(msgspec.Struct):
             parts=tuple(sorted(parts)),
             spreads=spreads_of(current, now),
             working_sources=working,
-            description=describe(self._sources_to_describe(), service.part_labels, self.lone_client),
+            description=description,
             stretches=tuple(stretch for outage in charged if outage for stretch in outage.stretches),
         )
 
@@ -151,11 +176,11 @@ class ServiceTraffic(msgspec.Struct):
                 continue
             since, _ = source.failing.first_failing
             _, until = source.failing.last_failing
-            is_lone_client = self.lone_client is not None
+            is_lone_client = name == "clients" and self.lone_client is not None
             outage = source.outage
             if outage and outage.is_reported and outage.is_lone_client != is_lone_client:
                 replaced.append(_recorded(outage, name, is_ongoing=False))
-                since = outage.until
+                since = min(outage.until, self.alone_at)
                 outage = None
             if outage is None:
                 # What failed before the oldest count that is still kept is left to the scattered failures.

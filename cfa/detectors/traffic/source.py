@@ -72,7 +72,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Add a count to its part and to the whole."""
         count = Tally.of_count(good, bad, covered)
         self.places.add(places, count)
-        self.hosts.record_heard(places["host"], count.until)
+        self.hosts.record_report(places["host"], count.until)
         for name in dict.fromkeys((WHOLE, places["part"])):
             if name not in self.parts and len(self.parts) < MAX_PARTS:
                 self.parts[name] = PartTraffic()
@@ -107,7 +107,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Return the parts whose failure is over, each with the reason."""
         recovered = self.recovered_parts(allowed)
         # A host that went silent while it failed may be dead, or may still fail its requests.
-        is_confirmed = all(host in self.hosts.heard_at for host in self.places.failing_hosts)
+        is_confirmed = all(host in self.hosts.reported_at for host in self.places.failing_hosts)
         reasons = {}
         for name, failure in self.failures.items():
             if self.misses_failing_host(failure):

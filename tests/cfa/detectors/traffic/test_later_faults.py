@@ -162,3 +162,34 @@ def test_a_failure_that_a_quick_and_a_slow_source_see_is_charged_once(start):
     story.play(60, failing(0.5))
     story.play(90)
     assert story.downtime() == pytest.approx(30, abs=1)
+
+
+@pytest.mark.parametrize("where", [{}, {"source": "clients"}])
+@pytest.mark.parametrize(("seconds", "pages"), [(3, 0), (50, 1)])
+def test_a_lone_clients_ticket_becomes_a_page_only_if_others_keep_failing(where, seconds, pages):
+    story = started()
+    story.hosts = {"az1": 0.5, "az2": 0.45, "batch": 0.05}
+    lone = failing(1, source="clients", host="batch")
+    story.play(85, lone)
+    story.play(seconds, together(lone, failing(0.5, **where)))
+    story.play(30, lone)
+    assert len(story.pages()) == pages
+    assert story.downtime() == pytest.approx(seconds / 2, rel=0.2, abs=2)
+
+
+def test_the_balancer_is_no_return_of_a_tenant_whose_failures_it_has_counted():
+    story = started(ALL_THREE | {"clients": UNSPLIT | {"scrape": "10.0.0.2:9090"}})
+    story.play(50, tenants_down("cedar"))
+    story.play(60)
+    story.play(40, failing(0.3, source="clients"))
+    assert story.kinds() == ["trigger", "resolve", "trigger"]
+
+
+def test_servers_that_fail_a_minute_after_the_balancer_page_although_the_clients_report_slowly():
+    story = started()
+    story.every["clients"] = 60
+    story.play(166, failing(0.2, source="clients"))
+    story.acknowledge()
+    story.play(60)
+    story.play(60, failing(0.05))
+    assert len(story.pages()) == 2
