@@ -132,7 +132,11 @@ class StreamTracker:
             self._last_points[stream] = last
             return "repeated"
         accepted = self._last_points[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
-        self._report_times.record(_digest_of_source(point.program), point.at_ns)
+        program = _digest_of_source(point.program)
+        if last is not None:
+            # After a restart, only the stored points tell when the program last reported.
+            self._report_times.record(program, last.at_ns)
+        self._report_times.record(program, point.at_ns)
         if point.replica:
             self._followed_replicas[stream] = point.replica
         if increase is None or (

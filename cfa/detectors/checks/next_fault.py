@@ -11,7 +11,9 @@ from cfa.detectors.checks.traffic_report import Spread, TrafficFailure, TrafficR
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 
-CONFIRM_SECONDS = 10.0
+SETTLE_SECONDS = 10.0
+"""Counts from this long after a page still describe its failure."""
+CONFIRM_SECONDS = 5.0
 """A later count must show the same, because sources and replicas report the end of a failure at different times."""
 MIN_FAILURES = 10
 NEGLIGIBLE = 0.1
@@ -53,7 +55,7 @@ class PagedFault(msgspec.Struct):
         """Take in a tick's report. Return a failure that has replaced this one, if it deserves a page."""
         self._follow_sources(report, told_at)
         # Checks page within seconds, when not every tenant and replica has counted a failure yet.
-        is_catching_up = all(each.failed_after <= told_at + CONFIRM_SECONDS for each in report.failures)
+        is_catching_up = all(each.failed_after <= told_at + SETTLE_SECONDS for each in report.failures)
         for name, spread in report.spreads.items():
             if is_catching_up or name not in self.spreads:
                 self.spreads[name] = _PagedSpread.of(spread)

@@ -85,6 +85,17 @@ async def test_first_failures_cover_the_time_since_the_previous_report(config_of
     assert found == [(50, 50, {"success": 9}), (80, 30, {"server_fault": 4})]
 
 
+async def test_first_failures_after_a_restart_cover_the_time_since_the_report_before_it(config_of):
+    config = config_of(customers=CustomersConfig(service_hosts={"api": ("api.example",)}))
+    async with running(config) as client:
+        start = int(time.time()) + 1
+        await export(client, start + 50, {200: (start, 9)}, CUMULATIVE)
+    async with running(config) as client:
+        await export(client, start + 80, {200: (start, 12), 500: (start, 4)}, CUMULATIVE)
+        latest = (await readings_of(client))[-1]
+    assert (latest.covered_seconds, latest.counts) == (30, {"success": 3, "server_fault": 4})
+
+
 async def test_clients_beyond_the_limit_still_count_for_the_service(config_of):
     customers = CustomersConfig(service_hosts={"api": ("api.example",)}, customers_max=1)
     async with running(config_of(customers=customers)) as client:
