@@ -84,7 +84,7 @@ class ServiceTraffic(msgspec.Struct):
             return
 
         # The client has failed for long enough to page. A blip elsewhere must not make use of that.
-        lengths = [failure.seconds for failure in at_servers]
+        lengths = [failure.earlier_seconds + failure.seconds for failure in at_servers]
         if ticks := clients.places.ticks_with_failures_beyond(self.lone_client):
             lengths.append(ticks[-1] - ticks[0] + TICK_SECONDS)
         is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS
