@@ -19,9 +19,9 @@ FAULTS = {
         "0",
     ),
     "traffic_never_gets_worse": Fault(
-        "cfa.detectors.checks.traffic_worsening:TrafficWorsening._is_news",
-        'failure.severity != "page"',
-        "True",
+        "cfa.detectors.checks.traffic_worsening:TrafficWorsening._follow",
+        'failure.severity == "page"',
+        "False",
     ),
     "traffic_outlasts_its_cause_at_once": Fault(
         "cfa.incidents.needs:Needs._has_outlasted",
