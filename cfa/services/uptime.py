@@ -16,6 +16,7 @@ from itertools import pairwise
 from math import inf
 from typing import Literal, NamedTuple
 
+from cfa.detectors.checks.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.services.interval_shares import IntervalShares
 from cfa.services.planned import PlannedWork
@@ -26,8 +27,6 @@ from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
-SHORT_BLIP_SECONDS = 10.0
-"""In a longer blip, callers retry as they do in an outage."""
 Verdict = Literal["met", "missed", "not_enough_watched"]
 
 
@@ -167,15 +166,14 @@ class Timeline:
         """
         unplanned: list[_Piece] = []
         planned: list[_Piece] = []
-        for outage in outages:
+        charged = charged_once([self._while_watched(outage) for outage in outages])
+        for outage, stretches in zip(outages, charged, strict=True):
             covering = [(work.start, work.end) for work in partial_work if work.covers(outage.scope)]
             excluded = union([*self.planned, *covering]) if covering else self.planned
-            # That one source could be read says nothing about how another's outage went on.
-            watched = self._checked_time if outage.source == "checks" else self._traffic_time
-            for stretch in outage.stretches:
+            for stretch in stretches:
                 if stretch.share == 0 and outage.source != "checks":
                     continue  # only a lone client failed
-                seen = clip(watched, stretch.start, stretch.end)
+                seen = [stretch.span]
                 if excluded:
                     planned += _Piece(stretch, outage, is_planned=True).cut_to(intersect(seen, excluded))
                     seen = subtract(seen, excluded)
@@ -188,6 +186,11 @@ class Timeline:
         for piece in _without_overlaps(planned):
             pieces += piece.cut_to(subtract([piece.stretch.span], unplanned_spans))
         return sorted(pieces, key=lambda piece: piece.stretch)
+
+    def _while_watched(self, outage: RecordedOutage) -> Measurement:
+        # That one source could be read says nothing about how another's outage went on.
+        watched = self._checked_time if outage.source == "checks" else self._traffic_time
+        return outage.measurement.within(watched)
 
     def _between(self, start: float, end: float) -> Iterator[_Piece]:
         """Yield the recorded pieces in a period, cut off at its edges."""
@@ -328,4 +331,5 @@ def _without_overlaps(pieces: Sequence[_Piece]) -> list[_Piece]:
 
 
 def _is_short_blip(outage: RecordedOutage) -> bool:
+    # In a longer blip, callers retry as they do in an outage.
     return outage.is_blip and outage.ended_at - outage.started_at < SHORT_BLIP_SECONDS

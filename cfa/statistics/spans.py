@@ -76,6 +76,12 @@ def length(spans: Iterable[Span]) -> float:
     return sum(end - start for start, end in spans)
 
 
+def seconds_between(stretches: Sequence[Stretch], start: float, end: float) -> float:
+    """Return the downtime between ``start`` and ``end``."""
+    inside = stretches[bisect_right(stretches, start, key=_END) : bisect_left(stretches, end, key=_START)]
+    return sum((min(each.end, end) - max(each.start, start)) * each.share for each in inside)
+
+
 def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
     """Cut overlapping stretches, in any order, so that each moment counts once; yield each part with its source's index.
 

@@ -5,10 +5,11 @@ from typing import NamedTuple
 
 from cfa.detectors.checks import extent
 from cfa.detectors.checks.alert import Alert
+from cfa.detectors.checks.charged_once import Measurement, charged_once
 from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.checks.record import UptimeRecorder
 from cfa.detectors.checks.results import StillHealthy
-from cfa.statistics.spans import Stretch, clip, length, worst_of
+from cfa.statistics.spans import clip, length, worst_of
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.traffic import FailingTraffic
 
@@ -50,23 +51,27 @@ def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy
     return replace(traffic, healthy_sources=(*traffic.healthy_sources, "checks"))
 
 
-def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:
-    """Return the downtime of an alert's checks that is not on record yet, if they count for uptime."""
-    if monitor is None:
-        return list(alert.stretches(now))
-    if "checks" not in monitor.votes.service.uptime_from:
-        return []
-    of_checks = monitor.members if alert is monitor.joint.alert else [alert]
-    return [stretch for each in of_checks for stretch in each.stretches(now)]
+def _open_measurements(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Measurement]:
+    """Return the downtime of an alert that is not on record yet, by the sources that count for uptime."""
+    measurements = []
+    of_checks = [alert]
+    if monitor and alert is monitor.joint.alert:
+        measurements.append(Measurement(monitor.joint.stretches, is_of_checks=False))
+        of_checks = monitor.members
+    if monitor is None or "checks" in monitor.votes.service.uptime_from:
+        for each in of_checks:
+            probe_seconds = each.downtime.probe_seconds
+            measurements.append(Measurement(each.stretches(now), is_of_checks=True, probe_seconds=probe_seconds))
+    return measurements
 
 
 def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> float:
     """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
-    stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
-    if monitor and alert is monitor.joint.alert:
-        stretches += recorder.watched.while_counted(alert.service, monitor.joint.stretches)
+    measurements = _open_measurements(alert, monitor, now)
     if alert.incident_id is not None:
-        stretches += recorder.stretches_of(alert.service, alert.incident_id, since=alert.first_began_at)
+        measurements += recorder.measurements_of(alert.service, alert.incident_id, since=alert.first_began_at)
+    watched = [recorder.watched.while_watched(alert.service, each) for each in measurements]
+    stretches = [stretch for charged in charged_once(watched) for stretch in charged]
     return sum(part.seconds for _, part in worst_of(stretches))
 
 

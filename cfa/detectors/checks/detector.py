@@ -374,7 +374,7 @@ class CheckDetector:
         status = self._triage.alert(incident.id, service)
         if status and alert.traffic and monitor.joint.worsening:
             known_at = max(status.changed_at, status.acknowledged_at or NEVER)
-            failures += extent.lasting_returns(monitor, alert, known_at, self._now())
+            failures += extent.lasting_returns(monitor, alert, failures, known_at, self._now())
             failures += monitor.joint.worsening.as_failures()
         return failures
 

@@ -40,7 +40,9 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
     return failures
 
 
-def lasting_returns(monitor: ServiceMonitor, alert: Alert, known_at: float, now: float) -> list[TotalFailure]:
+def lasting_returns(
+    monitor: ServiceMonitor, alert: Alert, failures: list[TotalFailure], known_at: float, now: float
+) -> list[TotalFailure]:
     """Return the checks that have been down again for two minutes, in an alert that traffic has kept open meanwhile.
 
     Had the alert ended with their recovery, this would be a return that pages. Under a new name, each makes the alert
@@ -51,7 +53,7 @@ def lasting_returns(monitor: ServiceMonitor, alert: Alert, known_at: float, now:
     if up_since == NEVER or is_under_flapping_rule:
         return []
     returns = []
-    for failure in total_failures(monitor, alert, now):
+    for failure in failures:
         if max(up_since, known_at) < failure.since <= now - RETURN_PAGE_SECONDS:
             name = f"{failure.check} again at {failure.since:.0f}"
             returns.append(TotalFailure(name, failure.since, failure.worked_at, failure.has_lasted))

@@ -7,7 +7,7 @@ in between. The same holds if the alert is open only because something that fail
 
 import msgspec
 
-from cfa.detectors.checks.traffic_report import Spread, TrafficFailure, TrafficReport
+from cfa.detectors.checks.traffic_report import NEGLIGIBLE, Spread, TrafficFailure, TrafficReport
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -16,8 +16,6 @@ SETTLE_SECONDS = 10.0
 CONFIRM_SECONDS = 5.0
 """A later count must show the same, because sources and replicas report the end of a failure at different times."""
 MIN_FAILURES = 10
-NEGLIGIBLE = 0.1
-"""A place works if its failed share is smaller than that of all places by this factor."""
 
 
 class _PagedSpread(msgspec.Struct, frozen=True):
@@ -48,7 +46,7 @@ class PagedFault(msgspec.Struct):
     seen_by: set[TrafficSource] = set()
     have_worked: set[TrafficSource] = set()
     """The sources that have seen it, and those that have worked since. What the latter see next is another fault."""
-    replaced_by: Timestamp | None = None
+    replaced_at: Timestamp | None = None
     """The end of the first count that has shown another fault in its place."""
 
     def follow(self, report: TrafficReport, told_at: float) -> TrafficFailure | None:
@@ -63,15 +61,15 @@ class PagedFault(msgspec.Struct):
         failing = {each.source for each in report.failures if not each.is_stale} - report.working_sources
         with_new_fault = failing if has_moved else failing & self.have_worked
         if not with_new_fault:
-            self.replaced_by = None
+            self.replaced_at = None
 
         for failure in report.failures:
             is_serious = failure.has_failed_in_tick and failure.deserves_page_now
             if failure.source not in with_new_fault or not is_serious:
                 continue
-            if self.replaced_by is None:
-                _, self.replaced_by = failure.last_count
-            if failure.until >= self.replaced_by + CONFIRM_SECONDS:
+            if self.replaced_at is None:
+                _, self.replaced_at = failure.last_count
+            if failure.until >= self.replaced_at + CONFIRM_SECONDS:
                 return failure
         return None
 

@@ -4,12 +4,13 @@ A service is *watched* while canaries, the processes that probe, deliver results
 A *stretch* is a span of downtime, with the *share* of the service that was down in it.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from math import ceil, floor, inf
 
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS
+from cfa.detectors.checks.charged_once import Measurement
 from cfa.detectors.checks.downtime import whole_second
 from cfa.detectors.checks.results import UNLISTED_CHECK
 from cfa.detectors.checks.vote import GRACE_SECONDS
@@ -45,6 +46,13 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     is_ongoing: bool = False
     source: EvidenceSource = "checks"
     """Who saw it. Each source has its own record of an outage. That of a lone client has stretches with a share of 0."""
+    probe_seconds: float = 0.0
+    """The downtime for which each failed probe stands, if only some probes failed."""
+
+    @property
+    def measurement(self) -> Measurement:
+        """Its downtime, for the comparison with other sources."""
+        return Measurement(self.stretches, is_of_checks=self.source == "checks", probe_seconds=self.probe_seconds)
 
     @property
     def ended_at(self) -> float:
@@ -78,14 +86,12 @@ class WatchedTime(msgspec.Struct):
         """Return the times from ``since`` on in which a service was watched, by any source."""
         return union([*self._checked(service, since), *clip(self.traffic.get(service, []), since, inf)])
 
-    def while_checked(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
-        """Return the parts of some downtime in which a service's checks had results."""
-        since = min((stretch.start for stretch in stretches), default=inf)
-        return _within(stretches, self._checked(service, since))
-
-    def while_counted(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
-        """Return the parts of some downtime in which a service's servers or clients could be read."""
-        return _within(stretches, self.traffic.get(service, []))
+    def while_watched(self, service: str, downtime: Measurement) -> Measurement:
+        """Return the parts of some downtime in which its own source had results for the service."""
+        if not downtime.is_of_checks:
+            return downtime.within(self.traffic.get(service, []))
+        since = min((stretch.start for stretch in downtime.stretches), default=inf)
+        return downtime.within(self._checked(service, since))
 
     def _checked(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service's checks had results.
@@ -104,10 +110,6 @@ class WatchedTime(msgspec.Struct):
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
         self.repeated = [(since, until) for since, until in self.repeated if until > start]
-
-
-def _within(stretches: Sequence[Stretch], spans: Sequence[Span]) -> list[Stretch]:
-    return [Stretch(start, end, each.share) for each in stretches for start, end in clip(spans, *each.span)]
 
 
 def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:
@@ -211,17 +213,14 @@ class UptimeRecorder:
                 part_id = f"{late.id} {missing[0].start}"
                 self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
 
-    def stretches_of(self, service: str, incident: str, since: float) -> list[Stretch]:
-        """Return a service's watched downtime in an incident, without the outages that ended before ``since``."""
+    def measurements_of(self, service: str, incident: str, since: float) -> list[Measurement]:
+        """Return a service's downtime in an incident, without the outages that ended before ``since``."""
         names = self._inventory.renames.all_names(service)
         outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
         own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
         settings = self._inventory.services.get(service)
         sources = settings.uptime_from if settings else ALL_SOURCES
-        counted = [outage for outage in own if outage.source in sources]
-        of_checks = [stretch for outage in counted if outage.source == "checks" for stretch in outage.stretches]
-        of_traffic = [stretch for outage in counted if outage.source != "checks" for stretch in outage.stretches]
-        return self.watched.while_checked(service, of_checks) + self.watched.while_counted(service, of_traffic)
+        return [outage.measurement for outage in own if outage.source in sources]
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

@@ -15,6 +15,8 @@ from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
 
 WHOLE = ""
 """The name under which all parts of a service are judged together."""
+NEGLIGIBLE = 0.1
+"""Next to a number or a share of failures, one that is smaller by this factor does not matter."""
 
 
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):

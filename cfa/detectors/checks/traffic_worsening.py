@@ -101,7 +101,7 @@ class TrafficWorsening(msgspec.Struct):
             return True
         # Counts may be missing around the page, and a new ``part`` setting shows parts that have failed all along.
         first_counted_at, _ = failure.first_count
-        visible_at = max(self.told_at, failure.split_at)
+        visible_at = self.told_at if failure.part == WHOLE else failure.split_at
         may_have_begun = failure.is_new and first_counted_at <= visible_at + CATCHING_UP_SECONDS
         return failure.worked_at <= self.told_at and (may_have_begun or failure.held_since <= self.told_at)
 

@@ -117,7 +117,7 @@ def _share_of(source: SourceTraffic) -> float:
 def _worst_parts(source: SourceTraffic) -> tuple[FailedShare, ...]:
     named = {name: failure for name, failure in source.failures.items() if name != WHOLE}
     # A tenant that has given up has not recovered, but it has no share in what fails now.
-    latest = source.places.failing_parts()
+    latest = source.places.parts_with_failures()
     still_failing = {name: failure for name, failure in named.items() if failure.is_failing and name in latest}
     shares = {name: failure.latest.share for name, failure in (still_failing or named).items()}
     return _worst_first(shares)[:MAX_WORST_PARTS]

@@ -7,7 +7,8 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.config.policy import LONE_CLIENT_SHARE
-from cfa.detectors.checks.traffic_report import Spread
+from cfa.detectors.checks.traffic_report import NEGLIGIBLE, Spread
+from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.downtime import RecentCounts
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
@@ -17,8 +18,6 @@ Dimension = Literal["part", "zone", "version", "host"]
 
 KEPT_TICKS = 6
 FORGET_SECONDS = 600.0
-NEGLIGIBLE = 0.1
-"""Next to a number or a share of failures, one that is smaller by this factor does not matter."""
 MIN_MISSING_FAILURES = 10
 """The other places are known to work if they would have had this many failures at the worst one's rate."""
 LASTING_TICKS = 3
@@ -68,9 +67,14 @@ class Places(msgspec.Struct):
             self.arriving = _Breakdown()
         oldest = failing_since or now - FORGET_SECONDS
         self.ticks = [tick for tick in self.ticks if tick.at >= oldest][-KEPT_TICKS:]
+
+    def follow_hosts(self, in_service: Collection[str]) -> None:
+        """Bring ``failing_hosts`` up to date. One that has fallen silent stays, however long the others go on failing."""
         _, failures = self._counts("host")
+        heard_from = Places(self.ticks[-LASTING_TICKS:])._counts("host").requests
+        silent = {host for host in self.failing_hosts if host in in_service and host not in heard_from}
         negligible = NEGLIGIBLE * failures.total()
-        self.failing_hosts = [host for host, count in failures.items() if count > negligible]
+        self.failing_hosts = sorted(silent | {host for host, count in failures.items() if count > negligible})
 
     def _counts(self, dimension: Dimension) -> _Counts:
         counts = _Counts(Counter(), Counter())
@@ -113,11 +117,19 @@ class Places(msgspec.Struct):
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), allowed) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
 
-    def ticks_with_failures_beyond(self, host: str) -> list[float]:
-        """Return the times of the ticks in which any other host had a failure."""
-        return [tick.at for tick in self.ticks if tick.failures["host"].keys() - {host}]
+    def seconds_failing_beyond(self, host: str) -> float:
+        """Return for how long other hosts than this one have had failures."""
+        ticks = [tick for tick in self.ticks if tick.failures["host"].keys() - {host}]
+        if not ticks:
+            return 0.0
+        # A single count may cover a minute, and show that most of it was lost.
+        latest = ticks[-1]
+        requests, failures = Places([latest])._counts("host")
+        share = (failures.total() - failures[host]) / (requests.total() - requests[host])
+        lost_seconds = share * (latest.failing.until - latest.failing.since)
+        return max(lost_seconds, latest.at - ticks[0].at + TICK_SECONDS)
 
-    def failing_parts(self) -> set[str]:
+    def parts_with_failures(self) -> set[str]:
         """Return the parts that have a failure in the latest ticks."""
         return {part for tick in self.ticks[-LASTING_TICKS:] for part in tick.failures["part"]}
 

@@ -10,6 +10,7 @@ from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
 from cfa.detectors.traffic.downtime import KEPT_SECONDS, KnownTimes, TrafficOutage
+from cfa.detectors.traffic.lone_client import LoneClient
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.source import SourceTraffic
@@ -18,7 +19,6 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import OTHER, UNSPLIT, FailingTraffic, TrafficSource
 
 MIN_ALLOWED = 1e-9
@@ -30,9 +30,7 @@ class ServiceTraffic(msgspec.Struct):
 
     sources: dict[TrafficSource, SourceTraffic] = {}
     probes: dict[str, OwnProbes] = {}
-    lone_client: str | None = None
-    alone_at: Timestamp = NEVER
-    """The latest tick in which nothing else failed than the lone client."""
+    lone_client: LoneClient = msgspec.field(default_factory=LoneClient)
     stale: set[TrafficSource] = set()
     """The sources that were failing when their counts stopped."""
 
@@ -68,28 +66,7 @@ class ServiceTraffic(msgspec.Struct):
 
         failing = [name for name, source in self.sources.items() if source.failures]
         self.stale = {name for name in failing if self.sources[name].is_stale(now)}
-        self._follow_lone_client(limits.allowed, now)
-
-    def _follow_lone_client(self, allowed: float, now: float) -> None:
-        clients = self.sources.get("clients")
-        if clients is None or not clients.failures:
-            self.lone_client = None
-            return
-        at_servers = self.sources["servers"].failures.values() if "servers" in self.sources else ()
-        if not at_servers and (found := clients.places.lone_client(clients.counts, allowed)):
-            self.lone_client = found
-            self.alone_at = now
-            return
-        if self.lone_client is None:
-            return
-
-        # The client has failed for long enough to page. A blip elsewhere must not make use of that.
-        lengths = [failure.earlier_seconds + failure.seconds for failure in at_servers]
-        if ticks := clients.places.ticks_with_failures_beyond(self.lone_client):
-            lengths.append(ticks[-1] - ticks[0] + TICK_SECONDS)
-        is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS
-        if not is_blip:
-            self.lone_client = None
+        self.lone_client.follow(self.sources, limits.allowed, now)
 
     # --- The report to the alert ---
 
@@ -97,7 +74,7 @@ class ServiceTraffic(msgspec.Struct):
         """Describe the open failures, of which there must be one. Those that are over have their ``end_reason``."""
         failures = [failure for name in self.sources for failure in self._failures_of(name, service, now)]
         parts = {part for source in self.sources.values() if source.failures for part in failing_parts(source)}
-        description = describe(self._sources_to_describe(), service.part_labels, self.lone_client)
+        description = describe(self._sources_to_describe(), service.part_labels, self.lone_client.name)
         # To a balancer that knows no tenants, one tenant's failure looks like a general one.
         if description.only_part:
             parts = {description.only_part}
@@ -131,7 +108,7 @@ class ServiceTraffic(msgspec.Struct):
         main_parts = failing_parts(source)
         for part, failure in source.failures.items():
             severity = failure.severity
-            if self.lone_client and severity == "page":
+            if self.lone_client.name and severity == "page":
                 severity = "ticket"
             yield TrafficFailure(
                 source=name,
@@ -144,7 +121,7 @@ class ServiceTraffic(msgspec.Struct):
                 share=failure.latest.share,
                 held_share=failure.held_share,
                 held_since=failure.held_since,
-                deserves_page_now=not self.lone_client and failure.deserves_page_now(_allowed(service)),
+                deserves_page_now=not self.lone_client.name and failure.deserves_page_now(_allowed(service)),
                 is_main=part in main_parts,
                 is_new=failure.found_at == now,
                 has_failed_in_tick=source.parts[part].failed_at == now,
@@ -176,11 +153,11 @@ class ServiceTraffic(msgspec.Struct):
                 continue
             since, _ = source.failing.first_failing
             _, until = source.failing.last_failing
-            is_lone_client = name == "clients" and self.lone_client is not None
+            is_lone_client = name == "clients" and self.lone_client.name is not None
             outage = source.outage
             if outage and outage.is_reported and outage.is_lone_client != is_lone_client:
                 replaced.append(_recorded(outage, name, is_ongoing=False))
-                since = min(outage.until, self.alone_at)
+                since = min(outage.until, self.lone_client.alone_at)
                 outage = None
             if outage is None:
                 # What failed before the oldest count that is still kept is left to the scattered failures.

@@ -87,6 +87,10 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
                 del self.parts[name]
         self.hosts.forget_silent(now)
         self.places.tick(self.failing.first_failure_at if self.failures else None, now)
+        if self.failures:
+            self.places.follow_hosts(in_service=self.hosts.reported_at)
+        else:
+            self.places.failing_hosts = []
 
     # --- Ends ---
 

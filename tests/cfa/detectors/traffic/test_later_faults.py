@@ -193,3 +193,31 @@ def test_servers_that_fail_a_minute_after_the_balancer_page_although_the_clients
     story.play(60)
     story.play(60, failing(0.05))
     assert len(story.pages()) == 2
+
+
+def test_a_tenant_that_was_idle_at_the_page_and_then_fails_pages():
+    story = started({"counters": COUNTED})
+    story.per_second["dogwood"] = 0
+    story.play(60, tenants_down("cedar"))
+    story.acknowledge()
+    story.per_second["dogwood"] = 6
+    story.play(70, tenants_down("cedar", "dogwood"))
+    assert len(story.pages()) == 2
+
+
+def test_a_lost_minute_of_the_other_clients_is_no_blip_beside_a_lone_client():
+    story = started(every=60)
+    story.hosts = {"az1": 0.5, "az2": 0.45, "batch": 0.05}
+    story.play(226, failing(1, source="clients", host="batch"))
+    assert story.pages() == []
+    story.play(75, failing(1, source="clients"))
+    assert len(story.pages()) == 1
+
+
+def test_a_silent_failing_host_is_remembered_while_the_others_go_on_failing():
+    story = started({"counters": COUNTED})
+    story.play(60, failing(0.5))
+    story.hosts["az2"] = 0
+    story.play(90, failing(0.5))
+    story.play(60)
+    assert "resolve" not in story.kinds()

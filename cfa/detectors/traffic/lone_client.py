@@ -1,0 +1,40 @@
+"""Decide whether only one small client fails, which is a ticket and no downtime (pure)."""
+
+from collections.abc import Mapping
+
+import msgspec
+
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
+from cfa.detectors.traffic.source import SourceTraffic
+from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import TrafficSource
+
+
+class LoneClient(msgspec.Struct):
+    """The lone client of one service. ``name`` is None while it has none."""
+
+    name: str | None = None
+    alone_at: Timestamp = NEVER
+    """The latest tick in which nothing else failed."""
+
+    def follow(self, sources: Mapping[TrafficSource, SourceTraffic], allowed: float, now: float) -> None:
+        """Take in a tick. The objective has the share ``allowed`` fail."""
+        clients = sources.get("clients")
+        if clients is None or not clients.failures:
+            self.name = None
+            return
+        at_servers = sources["servers"].failures.values() if "servers" in sources else ()
+        if not at_servers and (found := clients.places.lone_client(clients.counts, allowed)):
+            self.name = found
+            self.alone_at = now
+            return
+        if self.name is None:
+            return
+
+        # The client has failed for long enough to page. A blip elsewhere must not make use of that.
+        lengths = [failure.earlier_seconds + failure.seconds for failure in at_servers]
+        if seconds := clients.places.seconds_failing_beyond(self.name):
+            lengths.append(seconds)
+        is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS
+        if not is_blip:
+            self.name = None
