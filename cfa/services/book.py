@@ -9,6 +9,7 @@ failed in each of its twelve intervals. The rest of the day comes from the recor
 """
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from math import ceil, inf
 
 import msgspec
@@ -18,10 +19,10 @@ from cfa.detectors.jobs.tally import RunTally
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.incidents.silence import matches
-from cfa.services.estimate import CHECKS, CLIENTS, SERVERS, TABLE_PROBES, LedgerShares
-from cfa.services.interval_shares import NO_SHARES, IntervalShares, worst_shares
+from cfa.services.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
+from cfa.services.evidence import Evidence
+from cfa.services.interval_shares import NO_SHARES, IntervalShares
 from cfa.services.planned import PlannedWork, excluded_spans, planned_work
-from cfa.services.scattered import as_first_dated, without_excluded, without_explained, without_lone_client
 from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.model.inventory import Inventory
@@ -29,7 +30,6 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
-_TRAFFIC = frozenset({SERVERS, *CLIENTS})
 DOWN_SHARE = 0.5
 """A service counts as down while at least this share of it fails.
 
@@ -145,16 +145,43 @@ class UptimeBook:
 
     def timeline(self, service: str) -> Timeline:
         """Return a service's timeline, by the sources that count for its uptime."""
-        names = self.inventory.renames.all_names(service)
-        sources = self._sources_of(service)
-        outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
-        planned = self._planned_work_of(names)
-        recorded = self._recorded_time(names) if "checks" in sources else []
-        estimated = self._estimated_shares(service) if "checks" in sources else NO_SHARES
-        counted = self._counted_shares(service, planned) if self.counts_traffic(service) else NO_SHARES
-        return Timeline(service, recorded, outages, planned, estimated=estimated, counted=counted)
+        return self.evidence(service, self.sources_of(service)).timeline()
 
-    def _sources_of(self, service: str) -> Sequence[EvidenceSource]:
+    def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
+        """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
+        evidence = self.evidence(service, [source])
+        # An outage is on record before the ledger's counts of it have been read.
+        unknown = subtract(silent, union((each.started_at, each.ended_at) for each in evidence.outages))
+        return replace(evidence, traffic_time=subtract(evidence.traffic_time, unknown)).timeline()
+
+    def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> Evidence:
+        """Return what these sources know about a service."""
+        names = self.inventory.renames.all_names(service)
+        outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
+        evidence = Evidence(
+            service=service,
+            outages=outages,
+            planned=self._planned_work_of(names),
+            checked_time=self._recorded_time(names) if "checks" in sources else [],
+            estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
+            requests={},
+        )
+        if not self._has_traffic(service, sources):
+            return evidence
+        counted = self.shares.services.get(service, {})
+        requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
+        intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
+        return replace(
+            evidence,
+            requests=requests,
+            traffic_time=self._traffic_time(service, intervals_with_counts),
+            excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
+            repeated_time=self.record.watched.repeated,
+            lone_client_time=self._lone_client_times(service),
+        )
+
+    def sources_of(self, service: str) -> Sequence[EvidenceSource]:
+        """Return the sources that count for a service's uptime."""
         settings = self.inventory.services.get(service)
         if settings is None:
             return ALL_SOURCES
@@ -162,8 +189,11 @@ class UptimeBook:
 
     def counts_traffic(self, service: str) -> bool:
         """Return whether a service has had real requests that count for its uptime."""
-        has_traffic = service in self._scraped or not _TRAFFIC.isdisjoint(self.shares.services.get(service, ()))
-        return has_traffic and any(source != "checks" for source in self._sources_of(service))
+        return self._has_traffic(service, self.sources_of(service))
+
+    def _has_traffic(self, service: str, sources: Sequence[EvidenceSource]) -> bool:
+        has_counts = not TRAFFIC_SOURCES.keys().isdisjoint(self.shares.services.get(service, ()))
+        return (has_counts or service in self._scraped) and any(source != "checks" for source in sources)
 
     def _recorded_time(self, names: list[str]) -> list[Span]:
         """Return the times in which the engine recorded the results of a service's checks, under any of its names."""
@@ -179,26 +209,6 @@ class UptimeBook:
             return NO_SHARES
         times_with_counts = clip(counts.watched, self.record.since, self.at)
         return IntervalShares(subtract(times_with_counts, self._never_estimated), counts.failures)
-
-    def _counted_shares(self, service: str, planned: Sequence[PlannedWork]) -> IntervalShares:
-        """Return the share of failed requests in each of the ledger's intervals, by the worse of servers and clients."""
-        sources = self._sources_of(service)
-        by_source = {
-            source: counts
-            for source, counts in self.shares.services.get(service, {}).items()
-            if (source == SERVERS and "servers" in sources) or (source in CLIENTS and "clients" in sources)
-        }
-        watched = self._traffic_time(service, union(span for counts in by_source.values() for span in counts.watched))
-        exclusions = excluded_spans(self._exclusions, self.inventory.renames, service)
-        wholly_planned = union((work.start, work.end) for work in planned if not work.scope)
-        of_each_source = []
-        for source, counts in by_source.items():
-            failures = without_excluded(counts.failures, counts.flagged, watched, exclusions, wholly_planned)
-            if source in CLIENTS:
-                failures = without_lone_client(failures, self._lone_client_times(service), watched)
-            of_each_source.append(failures)
-        moved = as_first_dated(self._outages(service), self.record.watched.repeated)
-        return without_explained(IntervalShares(watched, worst_shares(of_each_source)), moved)
 
     def _traffic_time(self, service: str, intervals_with_counts: Sequence[Span]) -> list[Span]:
         """Return the times in which a service's servers or clients were read.

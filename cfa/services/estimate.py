@@ -33,13 +33,14 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
-from fivenines_core.wire.traffic import OTHER
+from fivenines_core.wire.traffic import OTHER, TrafficSource
 
 CHECKS = 0
 """A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
 SERVERS = 1
 CLIENTS = (2, 3)
 """Clients count single attempts, or whole calls with their retries."""
+TRAFFIC_SOURCES: dict[int, TrafficSource] = {SERVERS: "servers", **dict.fromkeys(CLIENTS, "clients")}
 TABLE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
 MIN_REQUESTS = 30

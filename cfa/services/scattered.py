@@ -12,7 +12,6 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.services.interval_shares import SHARE, START, Failures, IntervalShares, columns_between
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length
@@ -83,11 +82,13 @@ def _take_off(failures: Failures, charged: Stretch, watched: Sequence[Span]) -> 
         taken_seconds += taken_share * watched_seconds
 
 
-def without_lone_client(of_clients: Failures, lone_times: Iterable[Span], watched: Sequence[Span]) -> Failures:
-    """Return the clients' failures without those that a lone client may have had. The ledger's sums name no client."""
+def without_lone_client(
+    of_clients: Failures, lone_times: Iterable[Span], watched: Sequence[Span], lone_share: float
+) -> Failures:
+    """Return the clients' failures less the share that a lone client may have had. The ledger's sums name no client."""
     columns = list({column for span in lone_times for column in _columns_near(of_clients, span, watched)})
     failures = of_clients.copy()
-    failures[SHARE, columns] = np.maximum(0.0, failures[SHARE, columns] - LONE_CLIENT_SHARE)
+    failures[SHARE, columns] = np.maximum(0.0, failures[SHARE, columns] - lone_share)
     return failures
 
 

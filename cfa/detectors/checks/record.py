@@ -48,6 +48,8 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     """Who saw it. Each source has its own record of an outage. That of a lone client has stretches with a share of 0."""
     probe_seconds: float = 0.0
     """The downtime for which each failed probe stands, if only some probes failed."""
+    parts: dict[str, tuple[Stretch, ...]] = {}
+    """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
 
     @property
     def measurement(self) -> Measurement:

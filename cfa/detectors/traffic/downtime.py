@@ -86,7 +86,7 @@ class RecentCounts(msgspec.Struct):
             count = self.counts.pop().joined_with(count)
         self.counts.append(count)
 
-    def condense(self, outage: "TrafficOutage | None", now: float) -> None:
+    def condense(self, outage: "MeasuredFailure | None", now: float) -> None:
         """Forget the counts that no outage can need any more, and join those whose exact times do not matter."""
         old_until = now - KEPT_SECONDS
         # If failures are rare, an open outage may yet be prolonged over many healthy minutes.
@@ -124,19 +124,11 @@ def _fraction_in(spans: Iterable[Span], start: float, end: float) -> float:
     return inside / sum(until - since for since, until in spans)
 
 
-class TrafficOutage(msgspec.Struct, kw_only=True):
-    """The time in which any part failed by one source's counts."""
+class MeasuredFailure(msgspec.Struct, kw_only=True):
+    """The downtime of a service, or of one part, between its first and its last failing count."""
 
-    id: str
-    service: ServiceName
     since: Timestamp
     until: Timestamp = NEVER
-    is_lone_client: bool = False
-    is_reported: bool = False
-    """True once it has deserved a page or a ticket, or was part of an alert. Only then is it put on record."""
-    incident: str | None = None
-    scope: Scope | None = None
-    """The part and the zone to which it is limited. They decide whether work on only those excuses it."""
     settled: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
     settled_until: Timestamp = NEVER
     unsettled: list[Stretch] = []
@@ -146,19 +138,12 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
     @property
     def stretches(self) -> tuple[Stretch, ...]:
         """Its downtime so far."""
-        if self.is_lone_client:
-            return (Stretch(self.since, self.until, share=0.0),)
         return (*self.settled.ended, *self.unsettled)
 
     @property
     def unsettled_since(self) -> float:
         """The time from which its downtime may still change."""
         return max(self.since, self.settled_until)
-
-    def widen_scope(self, scope: dict[str, str]) -> None:
-        """Keep only what the failures have had in common throughout."""
-        so_far = scope if self.scope is None else self.scope
-        self.scope = {key: value for key, value in so_far.items() if scope.get(key) == value}
 
     def measure(self, counts: RecentCounts, known: KnownTimes, now: float) -> None:
         """Bring the downtime up to ``until``."""
@@ -179,3 +164,28 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
                 self.settled.add(stretch)
             self.settled_until = stretch.end
             self.idle_share = share
+
+
+class TrafficOutage(MeasuredFailure, kw_only=True):
+    """The time in which any part failed by one source's counts."""
+
+    id: str
+    service: ServiceName
+    is_lone_client: bool = False
+    is_reported: bool = False
+    """True once it has deserved a page or a ticket, or was part of an alert. Only then is it put on record."""
+    incident: str | None = None
+    scope: Scope | None = None
+    """The part and the zone to which it is limited. They decide whether work on only those excuses it."""
+
+    @property
+    def stretches(self) -> tuple[Stretch, ...]:
+        """Its downtime so far. A lone client causes none."""
+        if self.is_lone_client:
+            return (Stretch(self.since, self.until, share=0.0),)
+        return super().stretches
+
+    def widen_scope(self, scope: dict[str, str]) -> None:
+        """Keep only what the failures have had in common throughout."""
+        so_far = scope if self.scope is None else self.scope
+        self.scope = {key: value for key, value in so_far.items() if scope.get(key) == value}

@@ -13,6 +13,7 @@ from cfa.detectors.traffic.downtime import KEPT_SECONDS, KnownTimes, TrafficOuta
 from cfa.detectors.traffic.lone_client import LoneClient
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
+from cfa.detectors.traffic.part_downtime import NamedParts
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.spread import spreads_of
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -33,6 +34,8 @@ class ServiceTraffic(msgspec.Struct):
     lone_client: LoneClient = msgspec.field(default_factory=LoneClient)
     stale: set[TrafficSource] = set()
     """The sources that were failing when their counts stopped."""
+    named: dict[TrafficSource, NamedParts] = {}
+    """The parts of each source's latest outage. They outlive it, to date what a slower source reports later."""
 
     @property
     def has_failures(self) -> bool:
@@ -67,6 +70,7 @@ class ServiceTraffic(msgspec.Struct):
         failing = [name for name, source in self.sources.items() if source.failures]
         self.stale = {name for name in failing if self.sources[name].is_stale(now)}
         self.lone_client.follow(self.sources, limits.allowed, now)
+        self.named = {name: parts for name, parts in self.named.items() if _has_failed_lately(self.sources[name], now)}
 
     # --- The report to the alert ---
 
@@ -156,7 +160,7 @@ class ServiceTraffic(msgspec.Struct):
             is_lone_client = name == "clients" and self.lone_client.name is not None
             outage = source.outage
             if outage and outage.is_reported and outage.is_lone_client != is_lone_client:
-                replaced.append(_recorded(outage, name, is_ongoing=False))
+                replaced.append(self._recorded(outage, name, is_ongoing=False))
                 since = min(outage.until, self.lone_client.alone_at)
                 outage = None
             if outage is None:
@@ -167,17 +171,31 @@ class ServiceTraffic(msgspec.Struct):
             outage.until = max(outage.until, until)
             outage.is_reported |= any(failure.severity != "watch" for failure in source.failures.values())
             source.latest_sample_seconds = source.sample_seconds
-            outage.measure(source.counts, KnownTimes(totally_down, self._by_quicker_source(source)), now)
+            quicker = self._quicker_than(name)
+            by_quicker_source = self.sources[quicker].latest_downtime if quicker else ()
+            outage.measure(source.counts, KnownTimes(totally_down, by_quicker_source), now)
             source.outage = outage
             source.latest_downtime = tuple(each for each in outage.stretches if each.end > now - KEPT_SECONDS)
+            self._measure_parts(name, outage, totally_down, now)
         return replaced
 
-    def _by_quicker_source(self, source: SourceTraffic) -> Sequence[Stretch]:
-        """Return the latest downtime by the other source, if that is sampled at least twice as often."""
-        for other in self.sources.values():
-            if 2 * other.latest_sample_seconds <= source.latest_sample_seconds:
-                return other.latest_downtime
-        return ()
+    def _measure_parts(
+        self, name: TrafficSource, outage: TrafficOutage, totally_down: Sequence[Span], now: float
+    ) -> None:
+        if name not in self.named or self.named[name].outage != outage.id:
+            self.named[name] = NamedParts(outage.id, outage.since)
+        by_quicker_source = self._parts_named_by(self._quicker_than(name))
+        self.named[name].follow(self.sources[name].failures, totally_down, by_quicker_source, now)
+
+    def _parts_named_by(self, name: TrafficSource | None) -> dict[str, tuple[Stretch, ...]]:
+        return self.named[name].stretches() if name in self.named else {}
+
+    def _quicker_than(self, name: TrafficSource) -> TrafficSource | None:
+        """Return the other source, if that is sampled at least twice as often."""
+        for other, source in self.sources.items():
+            if 2 * source.latest_sample_seconds <= self.sources[name].latest_sample_seconds:
+                return other
+        return None
 
     def widen_scopes(self, service: str, description: FailingTraffic) -> None:
         """Note where the reported outages are, once the counts can show that, and until they recover."""
@@ -203,26 +221,30 @@ class ServiceTraffic(msgspec.Struct):
                 outage.is_reported = True
             if outage.is_reported:
                 is_ongoing = any(failure.is_failing for failure in source.failures.values())
-                records.append(_recorded(outage, name, is_ongoing=is_ongoing))
+                records.append(self._recorded(outage, name, is_ongoing=is_ongoing))
             if not source.failures:
                 source.outage = None
         return records
+
+    def _recorded(self, outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool) -> RecordedOutage:
+        share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
+        return RecordedOutage(
+            id=outage.id,
+            service=outage.service,
+            started_at=outage.since,
+            stretches=outage.stretches,
+            incident=outage.incident,
+            summary="one client failed" if outage.is_lone_client else f"{failed_percent(share)} of requests failed",
+            scope=outage.scope or {},
+            is_ongoing=is_ongoing,
+            source=source,
+            parts={} if outage.is_lone_client else self._parts_named_by(source),
+        )
 
 
 def _allowed(service: MonitoredService) -> float:
     return max(MIN_ALLOWED, 1.0 - service.objective)
 
 
-def _recorded(outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool) -> RecordedOutage:
-    share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
-    return RecordedOutage(
-        id=outage.id,
-        service=outage.service,
-        started_at=outage.since,
-        stretches=outage.stretches,
-        incident=outage.incident,
-        summary="one client failed" if outage.is_lone_client else f"{failed_percent(share)} of requests failed",
-        scope=outage.scope or {},
-        is_ongoing=is_ongoing,
-        source=source,
-    )
+def _has_failed_lately(source: SourceTraffic, now: float) -> bool:
+    return source.outage is not None or any(each.end > now - KEPT_SECONDS for each in source.latest_downtime)

@@ -11,6 +11,7 @@ from typing import Literal
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
+from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
 from cfa.services.uptime import DowntimeRow, Uptime
 
@@ -318,6 +319,7 @@ class Report:
     * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
     * ``public``: it is for customers, and holds only what :mod:`cfa.reports.generating.public` names.
     * ``names_from_data``: names such as tenants, under which clients have sent counts. They are not shown as services.
+    * ``sources``: the uptime by checks, servers and clients, for the services with real traffic.
     """
 
     region: str
@@ -357,6 +359,7 @@ class Report:
     title: str = ""
     public: bool = False
     names_from_data: tuple[str, ...] = ()
+    sources: tuple[SourceHistory, ...] = ()
 
     @property
     def outages(self) -> list[Outage]:
