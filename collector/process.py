@@ -128,7 +128,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     if totals_collector is not None:
         writer.status.on_stored.append(totals_collector.record)
     targets, tasks = _build_scraping(config, ports, writer, metrics)
-    tasks += [counters.run, customers.run]
+    tasks += [counters.run, customers.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
         from collector.jetstream.intake import JetStreamIntake

@@ -24,6 +24,7 @@ from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, ren
 from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
+from cfa.api.part_routes import PartsApi
 from cfa.api.pings import PingApi
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.status_page import StatusPageApi
@@ -99,6 +100,7 @@ class Api:
         app.router.add_get("/v1/locations", self.locations)
         app.router.add_get("/v1/openapi.json", _openapi)
         self.services.add_routes(app.router)
+        PartsApi(self._engine, self.services.uptime).add_routes(app)
         self._people.add_routes(app.router)
         self.operators.add_routes(app.router)
         NoticeApi(self.operators, self.services).add_routes(app.router)

@@ -108,7 +108,7 @@ class StatisticsRebuilder:
         hours_per_request = max(1, min(24, PATH_HOURS_PER_REQUEST // path_count))
         step = hours_per_request * HOUR
         for end in range(newest_end, oldest_start, -step):
-            totals = merge_totals([await ledger.totals(KIND, end - step, end) for ledger in self._ledgers])
+            totals = merge_totals([await ledger.totals(KIND, end - step, end, "large") for ledger in self._ledgers])
             # The statistics are counted by path, but totals do not name the full path. If the engine has never seen the
             # probes behind a total, it learns their paths from the detailed rows of one interval.
             for interval_start in counts.unknown_starts(totals):

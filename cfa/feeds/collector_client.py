@@ -5,6 +5,7 @@ import contextlib
 import json
 import ssl
 from collections.abc import Callable
+from http import HTTPStatus
 from pathlib import Path
 from typing import TypeVar
 
@@ -16,6 +17,7 @@ from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
@@ -59,9 +61,15 @@ class CollectorClient:
             "/v1/feed", decode_feed, await self._get("/v1/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS)
         )
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Fetch the sums of the ledger intervals that begin in ``[start, end)``; raise :class:`FeedUnavailable`."""
         query = {"kind": kind, "start": f"{start:.0f}", "end": f"{end:.0f}"}
+        if parts != "all":
+            try:
+                return await self.fetch("/v1/totals", query | {"parts": parts}, LEDGER_TIMEOUT_SECONDS, Totals.decode)
+            except FeedUnavailable as error:
+                if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this parameter
+                    raise
         return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
 
     async def canary_intervals(self, start: float, end: float) -> list[IntervalRow]:

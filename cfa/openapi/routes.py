@@ -10,6 +10,7 @@ from fivenines_core.wire import public_status
 from fivenines_core.wire.api_history import History
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mute, Mutes
+from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_reports import Reports
 from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody
 from fivenines_core.wire.api_services import ServiceDetail, Services
@@ -70,6 +71,10 @@ _GATE = {each.name: each.type for each in fields(GateQuery)} | {"since": Time}
 ROUTES = (
     Route("GET /v1/services", "List services, worst first", Services, _SERVICES),
     Route("GET /v1/services/{name}", "Show a service with its checks", ServiceDetail, {"limit": Limit}),
+    Route(
+        "GET /v1/services/{name}/parts", "List a service's tenants or routes, worst first", Parts, {"q": str, **_PAGE}
+    ),
+    Route("GET /v1/services/{name}/part", "Show a tenant or route", PartWithOutages, {"part": str}, required="part"),
     Route("GET /v1/history", "Graph up to 100 services", History, _HISTORY, required="service", errors=(502,)),
     Route("GET /v1/locations", "List locations", Fleet),
     Route("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),

@@ -24,16 +24,16 @@ from numpy.typing import NDArray
 
 from cfa.services.count_grid import count_grids, shares_at_quorum
 from cfa.services.counting import good_and_bad
-from cfa.services.interval_shares import NO_FAILURES, START, Failures, Floats, worst_shares
-from cfa.services.own_probes import without_own_probes
+from cfa.services.interval_shares import NO_FAILURES, START, Failures, worst_shares
+from cfa.services.own_probes import counts_own_probes, without_own_probes
 from cfa.statistics.spans import Span, Stretch, clip, insert
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import is_check, part_of, service_of_key
+from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
-from fivenines_core.wire.traffic import OTHER, TrafficSource
+from fivenines_core.wire.traffic import TrafficSource
 
 CHECKS = 0
 """A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
@@ -176,20 +176,14 @@ class LedgerShares:
         for row in np.flatnonzero(is_of_checks & has_failed.any(axis=1)).tolist():
             failing.of_checks.extend((all_series[row].service, start) for start in starts[has_failed[row]].tolist())
 
-        of_servers = (key for key in totals.keys if key.vantage is Vantage.SERVER)
-        with_own_probes = {_Series(self._service_of(key), SERVERS) for key in of_servers if self._is_probed_part(key)}
+        probed = (key for key in totals.keys if counts_own_probes(key, self._inventory))
+        with_own_probes = {_Series(self._service_of(key), SERVERS) for key in probed}
         for series, failures, flagged in _failed_requests(totals, series_of_keys):
             if series in with_own_probes:
                 failing.of_probed_servers.extend((series.service, int(start)) for start in failures[START])
             else:
                 self._add_failed_requests(series, failures, flagged)
         return failing
-
-    def _is_probed_part(self, key: TotalKey) -> bool:
-        settings = self._inventory.services.get(self._service_of(key))
-        if settings is None or not settings.probed_parts:
-            return False
-        return part_of(key.table or "") in (OTHER, *settings.probed_parts.values())
 
     def _add_failed_requests(self, series: _Series, failures: Failures, flagged: Failures) -> None:
         counts = self._counts(series.service, series.source)
@@ -306,13 +300,15 @@ def _failed_requests(
         if not bad[rows].any():
             continue
         starts, interval_of_rows = np.unique(totals.start[rows], return_inverse=True)
-        requests = np.maximum(np.bincount(interval_of_rows, good[rows] + bad[rows]), MIN_REQUESTS)
-        failed_shares = np.bincount(interval_of_rows, bad[rows]) / requests
-        flagged_shares = np.bincount(interval_of_rows, flagged[rows]) / requests
-        yield series, _as_failures(starts, failed_shares), _as_failures(starts, flagged_shares)
+        requests = np.bincount(interval_of_rows, good[rows] + bad[rows])
+        failed = np.bincount(interval_of_rows, bad[rows])
+        excluded = np.bincount(interval_of_rows, flagged[rows])
+        yield series, failed_shares(starts, failed, requests), failed_shares(starts, excluded, requests)
 
 
-def _as_failures(starts: Ints, shares: Floats) -> Failures:
+def failed_shares(starts: Ints, failed: Ints, requests: Ints) -> Failures:
+    """Return the intervals with failed requests, each with its share."""
+    shares = failed / np.maximum(requests, MIN_REQUESTS)
     return np.array([starts[shares > 0], shares[shares > 0]])
 
 

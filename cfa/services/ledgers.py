@@ -9,13 +9,14 @@ from typing import Protocol
 
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
 class LedgerSource(Protocol):
     """A source of ledger counts: one collector, several collectors, or a folder of history files."""
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the sums of the intervals that begin in ``[start, end)``.
 
         ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. Raises ``FeedUnavailable``.
@@ -40,9 +41,9 @@ class CombinedLedgers:
     def __init__(self, sources: Sequence[LedgerSource]) -> None:
         self._sources = tuple(sources)
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the sums of all ledgers, added together."""
-        per_ledger = await asyncio.gather(*(source.totals(kind, start, end) for source in self._sources))
+        per_ledger = await asyncio.gather(*(source.totals(kind, start, end, parts) for source in self._sources))
         return await asyncio.to_thread(merge_totals, per_ledger)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:

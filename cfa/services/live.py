@@ -108,6 +108,15 @@ class LiveUptime:
             deadline = self._refreshed_at + WAIT_SECONDS
             await asyncio.wait({self._task}, timeout=deadline - time.monotonic())
 
+    async def read_ledger(self) -> CombinedLedgers:
+        """Wait until the book has the ledgers' counts, and return the ledgers. Raises ``FeedUnavailable``."""
+        await self.refresh()
+        if self._task is not None:
+            await asyncio.wait({self._task})
+        if self._ledgers is None or self._shares is None:
+            raise FeedUnavailable("the ledger has not been read")
+        return self._ledgers
+
     async def close(self) -> None:
         """Cancel a read that is in progress."""
         if self._task is not None:

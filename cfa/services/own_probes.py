@@ -21,6 +21,16 @@ _ANSWERED = (OUTCOMES.index(Outcome.SUCCESS), OUTCOMES.index(Outcome.SERVER_FAUL
 """The outcomes that a canary and a server count alike. A probe that got no response may never have arrived."""
 
 
+def counts_own_probes(key: TotalKey, inventory: Inventory) -> bool:
+    """Return whether these are a server's counts that may include our probes."""
+    if key.vantage is not Vantage.SERVER:
+        return False
+    service = inventory.services.get(inventory.renames.name(service_of_key(key) or ""))
+    if service is None or not service.probed_parts:
+        return False
+    return part_of(key.table or "") in (OTHER, *service.probed_parts.values())
+
+
 def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
     """Return totals by check in which the servers' counts of each probed route lack its probes.
 

@@ -72,7 +72,7 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
         failing = all_failing.between(since, until)
         if any(failing):
-            by_check = await ledger.totals("checks", since, until)
+            by_check = await ledger.totals("checks", since, until, "large")
             # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
             book.shares.add_checks(by_check, failing, book.unexplained_share)
 
@@ -80,7 +80,7 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
 async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
     """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
     for span in split(start, end, chunk_seconds(book.inventory, "tables")):
-        await add_totals(book, ledger, await ledger.totals("tables", *span))
+        await add_totals(book, ledger, await ledger.totals("tables", *span, "large"))
 
 
 # A snapshot is the engine's saved state. The next four types describe only those parts of it that uptime needs. The

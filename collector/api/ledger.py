@@ -2,9 +2,9 @@
 
 An *exclusion* takes a time span out of the availability statistics; an *undoing* is a record that cancels one.
 ``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
-they were before later corrections.
+they were before later corrections. ``parts`` is a :data:`fivenines_core.wire.part_detail.PartDetail`.
 
-* ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
+* ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&parts][&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
 * ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
@@ -66,7 +66,7 @@ class LedgerApi:
         """Handle ``GET /v1/totals``."""
         params = query.parse_totals(request.query)
         totals = await self._reader.totals(
-            params.kind, params.start, params.end, version=params.version, where=dict(params.where)
+            params.kind, params.start, params.end, params.parts, version=params.version, where=dict(params.where)
         )
         body = await asyncio.to_thread(totals.encode)
         return web.Response(body=body, content_type="application/json")

@@ -7,6 +7,7 @@ from math import isfinite
 from collector.ledger import rollup
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import KINDS
 
 FEED_LIMIT = 500
@@ -56,6 +57,7 @@ class TotalsQuery:
     end: float
     version: int | None
     where: tuple[tuple[str, str], ...]
+    parts: PartDetail = "all"
 
 
 def parse_feed(parameters: Mapping[str, str]) -> FeedQuery:
@@ -123,11 +125,20 @@ def parse_totals(parameters: Mapping[str, str]) -> TotalsQuery:
     if kind not in KINDS:
         raise QueryError(f"kind: {kind[:40]!r} is not one of {', '.join(KINDS)}")
     dimensions = ("zone", "endpoint") if kind == "cells" else ("table",)
-    _reject_unknown(parameters, "kind", "start", "end", "version", *dimensions)
+    _reject_unknown(parameters, "kind", "start", "end", "version", "parts", *dimensions)
     time_span = parse_span({name: value for name, value in parameters.items() if name in ("start", "end")})
     version = _parse_integer(parameters, "version", 0, 2**31) if "version" in parameters else None
     where = tuple((name, parameters[name]) for name in dimensions if name in parameters)
-    return TotalsQuery(kind, time_span.start, time_span.end, version, where)
+    return TotalsQuery(kind, time_span.start, time_span.end, version, where, _parse_parts(parameters, kind))
+
+
+def _parse_parts(parameters: Mapping[str, str], kind: str) -> PartDetail:
+    text = parameters.get("parts", "all")
+    allowed: tuple[PartDetail, ...] = ("all", "large", "failing", "summed") if kind == "tables" else ("all", "large")
+    for detail in allowed:
+        if text == detail:
+            return detail
+    raise QueryError(f"parts: {text[:40]!r} is not one of {', '.join(allowed)}")
 
 
 def parse_points(parameters: Mapping[str, str]) -> tuple[str, range]:

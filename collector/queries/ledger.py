@@ -9,6 +9,8 @@ adds a version. A query reads the newest version, or the newest up to a requeste
 
 import asyncio
 import contextlib
+import logging
+import math
 import sqlite3
 import threading
 import zlib
@@ -38,20 +40,25 @@ from collector.ledger.renamed import stored_filters, under_all_names, under_curr
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
+from collector.queries.part_rollups import PartRollups, has_parts
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from fivenines_core.wire.counts import counts_of, latency_of
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Observation, Vantage
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
 if TYPE_CHECKING:
     from collector.history.reading import History
 
+logger = logging.getLogger("collector.ledger")
+
+ROLL_UP_SECONDS = 600.0
 GROUPINGS_MAX = 16
 HISTORY_THREADS = 3
 """The number of concurrent history queries."""
@@ -98,6 +105,8 @@ class LedgerReader:
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         self._series: dict[int, Series] = {}
         self._groupings: dict[tuple[str, ...], SeriesGrouping] = {}
+        read_interval = partial(self._read_with_exclusions, max_version=None, summary=True)
+        self._part_rollups = PartRollups(self._path.parent, self._series, read_interval)
 
     def close(self) -> None:
         """Wait for running queries and close the connections."""
@@ -287,23 +296,34 @@ class LedgerReader:
     # --- sums ---------------------------------------------------------------------------------------------------------------
 
     async def totals(
-        self, kind: str, start: float, end: float, *, version: int | None = None, where: Mapping[str, str] | None = None
+        self,
+        kind: str,
+        start: float,
+        end: float,
+        parts: PartDetail = "all",
+        *,
+        version: int | None = None,
+        where: Mapping[str, str] | None = None,
     ) -> Totals:
         """Return sums by table, or by zone and endpoint, of the intervals that begin in ``[start, end)``.
 
-        ``where`` filters by dimensions of that ``kind``.
+        ``where`` filters by dimensions of that ``kind``. With it, or with a ``version``, all ``parts`` are returned.
         """
         max_version, where = version, where or {}
         first = interval_of(start)
-        work = partial(self._read_local_totals, kind=kind, first=first, end=end, max_version=max_version, where=where)
+        if where or version is not None:
+            parts = "all"
+        work = partial(
+            self._read_local_totals, kind=kind, first=first, end=end, max_version=max_version, where=where, parts=parts
+        )
         ledger, local_starts, local = await self._run_in(self._query_thread, work)
         if self._history is None:
             return local
         read = partial(
             self._history.totals, kind, first, end, ledgers=[ledger], version=max_version, leave=local_starts
         )
-        parts = await self._read_under_all_names(read, where)
-        from_history = await asyncio.to_thread(under_current_names, parts, self._renames)
+        by_name = await self._read_under_all_names(read, where)
+        from_history = await asyncio.to_thread(under_current_names, by_name, self._renames)
         return await asyncio.to_thread(merge_totals, [local, from_history]) if local.key.size else from_history
 
     async def availability(
@@ -323,6 +343,29 @@ class LedgerReader:
         """Query the history once for each name under which the table in ``where`` may be stored."""
         loop, filters = asyncio.get_running_loop(), stored_filters(where, self._renames)
         return [await loop.run_in_executor(self._history_threads, partial(read, where=stored)) for stored in filters]
+
+    async def keep_parts_rolled_up(self) -> None:
+        """Call :meth:`roll_up_parts` regularly, until cancelled. Only the collector does this."""
+        while True:
+            await asyncio.sleep(ROLL_UP_SECONDS)
+            try:
+                await self.roll_up_parts()
+            except (sqlite3.Error, OSError, ValueError) as error:
+                logger.warning("cannot roll up the counts of parts, so their queries are slower: %s", error)
+
+    async def roll_up_parts(self) -> None:
+        """Store the roll-ups that are due (:mod:`collector.queries.part_rollups`). Queries run between two hours."""
+        for hour in await self._run_in(self._query_thread, self._hours_to_roll_up):
+            await self._run_in(self._query_thread, partial(self._roll_up, hour=hour))
+
+    def _hours_to_roll_up(self, database: sqlite3.Connection) -> list[int]:
+        if not has_parts(database):
+            return []
+        self._read_new_series(database)
+        return self._part_rollups.due_hours(database)
+
+    def _roll_up(self, database: sqlite3.Connection, hour: int) -> None:
+        self._part_rollups.roll_up(database, hour)
 
     async def revisions(self, starts: range) -> dict[int, int | None]:
         """Return a revision number for each time step in ``starts`` that has data, for use in cache invalidation.
@@ -352,6 +395,7 @@ class LedgerReader:
         end: float,
         max_version: int | None,
         where: Mapping[str, str],
+        parts: PartDetail = "all",
     ) -> tuple[str, frozenset[int], Totals]:
         """Return the ledger's name, the starts of the intervals to read from SQLite, and their totals.
 
@@ -367,6 +411,10 @@ class LedgerReader:
                 for s, version in local_versions.items()
                 if history.catalog.newest_version(ledger, s, max_version if version else None) < max(1, version)
             }
+        self._read_new_series(database)
+        if parts in self._part_rollups.details():
+            starts = range(first, math.ceil(end), INTERVAL_SECONDS)
+            return ledger, *self._part_rollups.totals(database, kind, parts, starts, local_versions)
         return (
             ledger,
             frozenset(local_versions),

@@ -94,7 +94,7 @@ class ServicePoints:
         ledger_kind = "locations" if kind == _ALL_LOCATIONS else kind
         seconds, chunks = HOUR if ledger_kind == "locations" else end - start, []
         for at in range(start, end, seconds):
-            totals = await self._reader.totals(ledger_kind, at, min(at + seconds, end))
+            totals = await self._reader.totals(ledger_kind, at, min(at + seconds, end), "large")
             chunks.append(await asyncio.to_thread(self._sum_by_line, kind, totals))
         return chunks
 

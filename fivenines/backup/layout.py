@@ -22,6 +22,7 @@ _SKIPPED = (
     "lock", ".*", "*-wal", "*-shm", "*-journal", "*.draft", "*.new", "*.damaged*", f"{SET_ASIDE_PREFIX}*",
     "tmp????????",  # the drafts of a report
     "history-index.db",  # rebuilt from the history
+    "part-rollups.db",  # rebuilt from the ledger
     "running.json",
     "given.json",  # it would make commands use the old folders, which resolved.json names
     "journal-complete-*",

@@ -37,6 +37,7 @@ from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals
 
 INCIDENTS_FILE = "cfa.sqlite"
@@ -48,7 +49,7 @@ class HistorySource:
     def __init__(self, history: History) -> None:
         self._history = history
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:  # noqa: ARG002
         """Return the period's request totals. If a five-minute interval was revised, its latest revision is used."""
         return await asyncio.to_thread(self._history.totals, kind, start, end)
 

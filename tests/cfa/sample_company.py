@@ -72,7 +72,7 @@ class Ledger:
     def __init__(self, rows: Sequence[IntervalRow]) -> None:
         self.rows = rows
 
-    async def totals(self, kind, start, end):
+    async def totals(self, kind, start, end, parts="all"):
         """Their sums."""
         return sum_rows(kind, [row for row in self.rows if start <= row.start < end])
 

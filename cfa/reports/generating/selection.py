@@ -13,6 +13,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
@@ -32,9 +33,9 @@ class SelectedLedger:
         numbers, key = np.unique(own.key, return_inverse=True)
         return replace(own, keys=tuple(totals.keys[number] for number in numbers), key=key)
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the services' sums. Those by cell name no service, so they are made from those by check."""
-        own = self.select(await self._ledger.totals("checks" if kind == "cells" else kind, start, end))
+        own = self.select(await self._ledger.totals("checks" if kind == "cells" else kind, start, end, parts))
         if kind != "cells":
             return own
         self._endpoints.update(key.endpoint for key in own.keys if key.endpoint)

@@ -17,7 +17,7 @@ from tests.cfa.services.uptime_support import END, START, row
 
 async def figures(rows, record=None, service="shop", **settings):
     class Ledger:
-        async def totals(self, kind, start, end):
+        async def totals(self, kind, start, end, parts="all"):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
     config = parse(

@@ -15,7 +15,7 @@ from tests.cfa.services.uptime_support import END, START, WATCHED, blip, clients
 
 async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclusions=(), **settings):
     class Ledger:
-        async def totals(self, kind, start, end):
+        async def totals(self, kind, start, end, parts="all"):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
     record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)

@@ -49,7 +49,7 @@ class Ledger:
     def __init__(self, collector: Collector, renames: Renames) -> None:
         self._collector, self._renames = collector, renames
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: str = "all") -> Totals:
         """Return the sums of the intervals that begin in that time."""
         entries = self._collector.entries
         if not entries or end < entries[0].received_at - 3600:  # the engine asks for each of the last 90 days

@@ -336,7 +336,7 @@ async def test_several_ledgers_give_the_same_report_as_one() -> None:
         def __init__(self, mine: list[IntervalRow]) -> None:
             self._rows = mine
 
-        async def totals(self, kind: str, start: float, end: float) -> Totals:
+        async def totals(self, kind: str, start: float, end: float, parts: str = "all") -> Totals:
             return sum_rows(kind, [one for one in self._rows if start <= one.start < end])
 
         async def excluded_times(self) -> list[Any]:

@@ -1,0 +1,117 @@
+"""HTTP endpoints that list the parts of a service, such as its tenants, and show one of them (shell)."""
+
+import msgspec
+from aiohttp import web
+
+from cfa.api.parameters import parse_page
+from cfa.engine.engine import Engine
+from cfa.services.live import LiveUptime
+from cfa.services.parts.book import PartBook, PartUptime, divided_services
+from cfa.services.parts.live import LiveParts, Ranking
+from cfa.services.parts.summary import count_verdicts, overflow_warning, summary_of
+from fivenines_core.io.responses import json_response
+from fivenines_core.model.part_name import part_name
+from fivenines_core.model.part_wording import common_label
+from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
+
+MAX_OUTAGES = 100
+MAX_SUGGESTIONS = 5
+
+
+class PartsApi:
+    """Handlers for ``/v1/services/NAME/parts`` and ``/v1/services/NAME/part``."""
+
+    def __init__(self, engine: Engine, uptime: LiveUptime) -> None:
+        self._engine = engine
+        self._uptime = uptime
+        self._live: dict[str, LiveParts] = {}
+
+    def add_routes(self, app: web.Application) -> None:
+        """Add the routes. A part is named in the query, because no path can hold a name such as ``..``."""
+        app.router.add_get("/v1/services/{name}/parts", self._list_parts)
+        app.router.add_get("/v1/services/{name}/part", self._get_part)
+        app.on_cleanup.append(self._close)
+
+    async def _close(self, _: web.Application) -> None:
+        for live in self._live.values():
+            await live.close()
+
+    def _parts_of(self, service: str) -> tuple[str, LiveParts]:
+        """Return a service's label and its parts."""
+        inventory = self._engine.config.inventory
+        if service not in inventory.services:
+            raise web.HTTPNotFound(text=f"no service {service} is configured")
+        if service not in divided_services(inventory):
+            raise web.HTTPNotFound(text=f"{service} has no parts; set part under its counters or its clients")
+        if service not in self._live:
+            self._live[service] = LiveParts(self._uptime, service)
+        return common_label(inventory.services[service].part_labels.values()), self._live[service]
+
+    async def _list_parts(self, request: web.Request) -> web.Response:
+        service = request.match_info["name"]
+        page = parse_page(request)
+        label, live = self._parts_of(service)
+        ranking = await live.ranking()
+        lines = ranking.lines if ranking else []
+        found = _search(lines, request.query.get("q", ""))
+        now = self._engine.now()
+        traffic = self._engine.evaluator.traffic
+        overflowing = traffic.overflowing_sources(service, now) if traffic else []
+        body = Parts(
+            at=now,
+            service=service,
+            label=label,
+            computed_at=ranking.at if ranking else None,
+            problem=live.problem,
+            counts=dict(count_verdicts(lines)),
+            summary=summary_of(lines),
+            total=len(found),
+            parts=msgspec.convert(found[page], list[Part], from_attributes=True),
+            overflowing=list(overflowing),
+            warning=overflow_warning(service, label, overflowing) if overflowing else None,
+        )
+        return json_response(body)
+
+    async def _get_part(self, request: web.Request) -> web.Response:
+        service = request.match_info["name"]
+        typed = request.query.get("part")
+        if not typed:
+            raise web.HTTPBadRequest(text="name a part: ?part=acme")
+        label, live = self._parts_of(service)
+        ranking = await live.ranking()
+        if ranking is None:
+            raise web.HTTPServiceUnavailable(text=f"no figures yet: {live.problem or 'try again in a few seconds'}")
+        await self._uptime.refresh()
+        book = live.book(ranking.counts)
+        known = book.parts()
+        part = typed if typed in known else part_name(typed)  # a route may be typed with its slash
+        if part not in known:
+            text = f"{service} has had no requests of the {label} {typed} in 30 days{_suggestions(ranking, part)}"
+            raise web.HTTPNotFound(text=text)
+        return json_response(_with_outages(book, part, self._engine.config.inventory.time_zone))
+
+
+def _search(lines: list[PartUptime], text: str) -> list[PartUptime]:
+    """Return the parts whose name has every word of ``text``. The name of a route lacks its first slash."""
+    for word in set(text.casefold().split()):
+        lines = [line for line in lines if word in f"/{line.part.casefold()}"]
+    return lines
+
+
+def _suggestions(ranking: Ranking, part: str) -> str:
+    similar = _search(ranking.lines, part[:3]) or ranking.lines
+    return f"; try {', '.join(line.part for line in similar[:MAX_SUGGESTIONS])}" if similar else ""
+
+
+def _with_outages(book: PartBook, part: str, time_zone: str) -> PartWithOutages:
+    start, end = book.period
+    rows = book.timeline(part).rows(start, end)
+    outages = [row for row in reversed(rows) if row.kind != "counted" and row.downtime_seconds]
+    return PartWithOutages(
+        **msgspec.to_builtins(book.uptime(part)),
+        at=end,
+        time_zone=time_zone,
+        outages=msgspec.convert(outages[:MAX_OUTAGES], list[PartOutage], from_attributes=True),
+        earlier_seconds=sum(row.downtime_seconds for row in outages[MAX_OUTAGES:]),
+        scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
+    )

@@ -1,0 +1,1 @@
+"""The uptime of each part of a service, such as a tenant or a route."""

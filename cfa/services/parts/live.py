@@ -1,0 +1,110 @@
+"""Compute the last 30 days of a service's parts in the running engine, only while somebody asks for them (shell).
+
+Thousands of parts take seconds. So the work is done in the background, in small steps, and its result is kept.
+"""
+
+import asyncio
+import logging
+import time
+from dataclasses import dataclass
+from math import ceil, inf
+
+from cfa.feeds.port import FeedUnavailable
+from cfa.services.live import LiveUptime
+from cfa.services.parts.book import PartBook, PartUptime, worst_first
+from cfa.services.parts.counts import PartCounts
+from cfa.services.parts.reading import read_part_counts
+from fivenines_core.model.inventory import BUDGET_SECONDS
+
+logger = logging.getLogger("cfa.api")
+
+WAIT_SECONDS = 0.5
+"""A request waits at most this long from the start of a computation. After that it gets the previous result."""
+MIN_REST_SECONDS = 5.0
+REST_SECONDS_PER_PART = 0.03
+"""The pause between two computations: five minutes for 10,000 parts."""
+KEPT_SECONDS = 1_800.0
+"""A result is dropped at this age, which also frees its memory."""
+STEP_SECONDS = 0.005
+
+
+@dataclass(frozen=True, slots=True)
+class Ranking:
+    """The figures of a service's parts as of ``at``, the worst first, and the counts behind them."""
+
+    at: float
+    lines: list[PartUptime]
+    counts: PartCounts
+
+
+class LiveParts:
+    """The parts of one service. ``problem`` says why the latest computation failed, if it did."""
+
+    def __init__(self, uptime: LiveUptime, service: str) -> None:
+        self._uptime = uptime
+        self._service = service
+        self._ranking: Ranking | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._expiry: asyncio.TimerHandle | None = None
+        self._started_at = -inf
+        self._due_at = -inf
+        self.problem: str | None = None
+
+    async def ranking(self) -> Ranking | None:
+        """Start a computation if one is due, and return the latest result, or None if there is none yet."""
+        if self._task is None or (self._task.done() and time.monotonic() >= self._due_at):
+            self._started_at = time.monotonic()
+            self._task = asyncio.create_task(self._update())
+        await asyncio.wait({self._task}, timeout=self._started_at + WAIT_SECONDS - time.monotonic())
+        return self._ranking
+
+    def book(self, counts: PartCounts) -> PartBook:
+        """Return the parts with these counts, and with the outages and the planned work of this moment."""
+        book = self._uptime.book()
+        end = ceil(book.at)
+        return PartBook(book, counts, self._service, (end - BUDGET_SECONDS, end))
+
+    async def close(self) -> None:
+        """Cancel a computation that is in progress."""
+        self._keep(None)
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait({self._task})
+
+    async def _update(self) -> None:
+        rest_seconds = MIN_REST_SECONDS
+        try:
+            ranking = await self._compute()
+        except FeedUnavailable as error:
+            logger.info("cannot read the ledger for the parts of %s: %s", self._service, error)
+            self.problem = "the collector's counts cannot be read"
+        except Exception:
+            logger.exception("cannot compute the parts of %s", self._service)
+            self.problem = "the alarm engine's log says why"
+        else:
+            self._keep(ranking)
+            self.problem = None
+            rest_seconds = max(rest_seconds, REST_SECONDS_PER_PART * len(ranking.lines))
+        self._due_at = time.monotonic() + rest_seconds
+
+    def _keep(self, ranking: Ranking | None) -> None:
+        self._ranking = ranking
+        if self._expiry:
+            self._expiry.cancel()
+        if ranking:
+            self._expiry = asyncio.get_running_loop().call_later(KEPT_SECONDS, self._keep, None)
+
+    async def _compute(self) -> Ranking:
+        ledger = await self._uptime.read_ledger()
+        book = self._uptime.book()
+        counts = await read_part_counts(ledger, book.inventory, [self._service], book.at - BUDGET_SECONDS, book.at)
+        parts = self.book(counts)
+        lines = []
+        paused_at = time.monotonic()
+        for part in parts.parts():
+            lines.append(parts.uptime(part))
+            if time.monotonic() - paused_at >= STEP_SECONDS:
+                await asyncio.sleep(0)  # no page must wait for this
+                paused_at = time.monotonic()
+        _, at = parts.period
+        return Ranking(at, sorted(lines, key=worst_first), counts)

@@ -1,0 +1,46 @@
+"""Sum up the verdicts on a service's parts, in the same words for the console, the terminal and the report (pure)."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from cfa.services.parts.book import PartUptime
+from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.part_wording import common_label, plural_label
+from fivenines_core.wire.traffic import OTHER, TrafficSource
+
+MAX_NAMED = 3
+_SECTIONS: dict[TrafficSource, str] = {"servers": "counters", "clients": "clients"}
+
+
+def count_verdicts(lines: Iterable[PartUptime]) -> Counter[str]:
+    """Return the number of parts with each verdict. ``other`` is left out, as it is no tenant."""
+    return Counter(line.uptime_verdict for line in lines if line.uptime_verdict and line.part != OTHER)
+
+
+def summary_of(lines: Sequence[PartUptime]) -> str:
+    """Return a line such as ``2 of 140 tenants missed: elm 97.1 %, birch 99.9 %``. The worst parts must be first."""
+    counts = count_verdicts(lines)
+    if not counts:
+        return ""
+    label = common_label(line.label for line in lines)
+    of_all = f"of {counts.total():,} {label if counts.total() == 1 else plural_label(label)}"
+    missed = [line for line in lines if line.uptime_verdict == "missed"]
+    worst = [line for line in missed if line.part != OTHER][:MAX_NAMED]
+    if worst:
+        named = ", ".join(f"{line.part} {percent(line.uptime or 0.0)}" for line in worst)
+        more = counts["missed"] - len(worst)
+        return f"{counts['missed']:,} {of_all} missed: {named}" + (f" and {more:,} more" if more else "")
+    if missed:
+        return f"0 {of_all} missed, but the requests under “{OTHER}” did"
+    if counts["met"]:
+        return f"{counts['met']:,} {of_all} met the objective"
+    return f"0 {of_all} missed in the time that was watched"
+
+
+def overflow_warning(service: str, label: str, sources: Sequence[TrafficSource]) -> str:
+    """Say that these sources have more parts than their limit, and what to do."""
+    settings = join_names(f"services.{service}.{_SECTIONS[source]}.parts_max" for source in sources)
+    return (
+        f"Some {plural_label(label)} are beyond the limit. They are counted together as “{OTHER}”, "
+        f"with no uptime or alert of their own. Raise {settings}."
+    )

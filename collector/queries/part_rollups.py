@@ -1,0 +1,167 @@
+"""Answer the queries that need little detail of services' parts, without reading every part's counts (shell).
+
+One interval of 10,000 tenants takes 20 ms to read, so a month would take minutes. The collector therefore reduces each
+finished hour once, and stores the result as a *roll-up*. Everything here runs on the reader's query thread.
+"""
+
+import math
+import sqlite3
+import time
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from collector.ledger.columns import Table
+from collector.ledger.file import read_ledger_name
+from collector.queries.part_series import START, PartSeries, dated, summed_over_time
+from collector.queries.rollup_file import Revision, RollupFile
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part_detail import PartDetail
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.traffic import UNSPLIT
+
+HOUR = 3600
+CACHED_INTERVALS_MAX = 48
+OPEN_SECONDS_PER_ROW = 0.0005
+"""An open interval is read again after this time for each of its rows: 20 s for 40,000, and at once for a few."""
+_SEALED = (
+    "SELECT start, max(version), max(sealed_at) FROM ("
+    "SELECT start, version, sealed_at FROM sealed WHERE start >= ?1 AND start < ?2"
+    " UNION ALL SELECT start, version, NULL FROM exports WHERE start >= ?1 AND start < ?2) GROUP BY start ORDER BY start"
+)
+
+ReadInterval = Callable[[sqlite3.Connection, int], tuple[int, Table]]
+"""A function that returns the version and the counts of the interval with this start."""
+
+
+class _Hour(NamedTuple):
+    """An hour whose intervals are all sealed. It ``is_local`` if none of them is only in the Parquet history."""
+
+    revision: Revision
+    is_local: bool
+
+
+class _Cached(NamedTuple):
+    table: Table
+    expires_at: float
+
+
+def has_parts(database: sqlite3.Connection) -> bool:
+    """Return whether any service in the ledger is divided into parts."""
+    query = "SELECT 1 FROM series WHERE [table] LIKE '%/%' AND [table] NOT LIKE ? AND vantage != 'canary' LIMIT 1"
+    return database.execute(query, (f"%/{UNSPLIT}",)).fetchone() is not None
+
+
+class PartRollups:
+    """The reduced counts of one ledger. ``series`` is the reader's, which it keeps up to date."""
+
+    def __init__(self, folder: Path, series: Mapping[int, Series], read_interval: ReadInterval) -> None:
+        self._file = RollupFile(folder)
+        self._parts = PartSeries(series)
+        self._read_interval = read_interval
+        self._cache: dict[tuple[int, int], _Cached] = {}
+        """The latest intervals in the detail ``large``, by start and version. One page asks for each several times."""
+
+    def details(self) -> tuple[PartDetail, ...]:
+        """Return the details that leave anything out of this ledger."""
+        self._parts.update()
+        return ("failing", "summed", "large") if self._parts.has_many_parts else ("failing", "summed")
+
+    # --- Reading ---
+
+    def totals(
+        self, database: sqlite3.Connection, kind: str, detail: PartDetail, starts: range, local: Mapping[int, int]
+    ) -> tuple[frozenset[int], Totals]:
+        """Return those of ``starts`` that are rolled up or ``local``, and their totals. ``local`` has their versions."""
+        rolled_up: set[int] = set()
+
+        def read_tables() -> Iterator[Table]:
+            for own_starts, table in self._read_rollups(database, detail, starts):
+                rolled_up.update(own_starts)
+                yield table
+            for start in sorted(local.keys() - rolled_up):
+                yield self._reduce_interval(database, detail, start, local[start])
+
+        tables = [summed_over_time(read_tables(), starts.start)] if detail == "summed" else list(read_tables())
+        return frozenset(rolled_up.union(local)), self._parts.totals(kind, tables)
+
+    def _read_rollups(
+        self, database: sqlite3.Connection, detail: PartDetail, starts: range
+    ) -> Iterator[tuple[Collection[int], Table]]:
+        hours = self._finished_hours(database, starts.start // HOUR * HOUR, math.ceil(starts.stop / HOUR) * HOUR)
+        for hour, (revision, _) in hours.items():
+            wanted = [start for start in _intervals_of(hour) if start in starts]
+            is_whole = len(wanted) == len(_intervals_of(hour))
+            if detail == "summed" and not is_whole:
+                continue
+            table = self._file.read(detail, hour, revision)
+            if table is not None:
+                yield wanted, table if is_whole else table[:, np.isin(table[START], wanted)]
+
+    def _reduce_interval(self, database: sqlite3.Connection, detail: PartDetail, start: int, version: int) -> Table:
+        cached = self._cache.get((start, version))
+        if detail == "large" and cached and time.monotonic() < cached.expires_at:
+            return cached.table
+        version, table = self._read_interval(database, start)
+        self._parts.update()
+        reduced = dated(self._parts.reduce(table, detail), start, version)
+        if detail == "large":
+            seconds = math.inf if version else OPEN_SECONDS_PER_ROW * table.shape[1]
+            self._cache[start, version] = _Cached(reduced, time.monotonic() + seconds)
+            if len(self._cache) > CACHED_INTERVALS_MAX:
+                del self._cache[next(iter(self._cache))]
+        return reduced
+
+    def _finished_hours(self, database: sqlite3.Connection, start: int, end: float) -> dict[int, _Hour]:
+        versions = defaultdict(list)
+        local_times = defaultdict(list)
+        for interval, version, sealed_at in database.execute(_SEALED, (start, end)):
+            hour = interval // HOUR * HOUR
+            versions[hour].append(version)
+            if sealed_at is not None:
+                local_times[hour].append(sealed_at)
+        ledger = read_ledger_name(database)
+        hours = {}
+        for hour, own in versions.items():
+            if len(own) == len(_intervals_of(hour)):
+                revision = Revision(f"{ledger} {self.details()} {own}", max(local_times[hour], default=None))
+                hours[hour] = _Hour(revision, is_local=len(local_times[hour]) == len(own))
+        return hours
+
+    # --- Writing ---
+
+    def due_hours(self, database: sqlite3.Connection) -> list[int]:
+        """Return the hours whose roll-up is missing or outdated, the newest first."""
+        stored = self._file.revisions()
+        hours = self._finished_hours(database, 0, math.inf)
+        due = [hour for hour, own in hours.items() if own.is_local and not own.revision.matches(stored.get(hour))]
+        return sorted(due, reverse=True)
+
+    def roll_up(self, database: sqlite3.Connection, hour: int) -> None:
+        """Reduce an hour and store it. Raises ``sqlite3.Error``, or ``ValueError`` if an interval is damaged."""
+        before = self._finished_hours(database, hour, hour + HOUR).get(hour)
+        reduced: dict[PartDetail, list[Table]] = {detail: [] for detail in self.details()}
+        for start in _intervals_of(hour):
+            version, table = self._read_interval(database, start)
+            self._parts.update()
+            for detail, own in reduced.items():
+                own.append(dated(self._parts.reduce(table, detail), start, version))
+            reduced["summed"] = [summed_over_time(reduced["summed"], hour)]
+        has_changed = self._finished_hours(database, hour, hour + HOUR).get(hour) != before
+        if before and before.is_local and not has_changed:
+            tables = {detail: np.concatenate(own, axis=1) for detail, own in reduced.items()}
+            self._file.write(hour, before.revision, tables, _oldest_interval(database))
+
+
+def _intervals_of(hour: int) -> range:
+    return range(hour, hour + HOUR, INTERVAL_SECONDS)
+
+
+def _oldest_interval(database: sqlite3.Connection) -> int:
+    query = "SELECT min(start) FROM (SELECT min(start) AS start FROM sealed UNION SELECT min(start) FROM exports)"
+    (oldest,) = database.execute(query).fetchone()
+    return int(oldest)

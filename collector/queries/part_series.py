@@ -1,0 +1,120 @@
+"""Reduce the counts of services' parts to the detail that a query needs (pure).
+
+See :mod:`fivenines_core.wire.part_detail`. The work is done on tables by series id (:mod:`collector.ledger.columns`).
+A sum of several series has the id of the first of them. That of a service's small parts has this id negated.
+"""
+
+from collections.abc import Iterable, Mapping
+
+import numpy as np
+from msgspec.structs import replace
+
+from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table, regroup, sum_tables
+from fivenines_core.model.subject import is_check, part_of, service_of
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import BAD, Vantage
+from fivenines_core.wire.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, merge_totals
+from fivenines_core.wire.traffic import OTHER
+
+LARGE_SHARE = 0.02
+"""A part with this share of an interval's requests stays apart, so that our own probes can be taken off its counts."""
+NO_PART = 0
+_ID = 0
+_FLAGS = 1
+_OUTCOMES = slice(2, 2 + len(OUTCOMES))
+_BAD = [_OUTCOMES.start + OUTCOMES.index(outcome) for outcome in BAD]
+START = -2
+VERSION = -1
+"""A *dated* table holds several intervals, and has these two columns after its counts."""
+_PLACES = np.dtype([("part", np.int32), ("source", np.int32), ("if_small", np.int32)])
+"""The sums to which a series belongs: its part, all parts that its source counts, and the small parts in its zone."""
+
+
+class PartSeries:
+    """Knows which of the ledger's series count a part. ``series`` grows with the ledger; ids count from 1."""
+
+    def __init__(self, series: Mapping[int, Series]) -> None:
+        self._series = series
+        self._first_ids: dict[TotalKey, int] = {}
+        self._places = np.zeros(1, _PLACES)
+        self.has_many_parts = False
+        """True once any service has had more than ``MAX_SEPARATE_PARTS``."""
+
+    def update(self) -> None:
+        """Take in the series that are new since the last call."""
+        new = [self._places_of(number) for number in range(len(self._places), len(self._series) + 1)]
+        if new:
+            self._places = np.concatenate([self._places, np.array(new, _PLACES)])
+            self.has_many_parts = bool(self._sources_with_many_parts(self._places).size)
+
+    def _places_of(self, number: int) -> tuple[int, int, int]:
+        series = self._series[number]
+        if series.vantage is Vantage.CANARY or service_of(series.table) is None:
+            return NO_PART, NO_PART, number
+
+        def first_id(kind: str, table: str) -> int:
+            return self._first_ids.setdefault(replace(key_of(kind, series), table=table), number)
+
+        together = small_parts_of(series.table)
+        is_database_table = not is_check(series.operation)
+        stays_apart = is_database_table or part_of(series.table) == OTHER
+        if_small = number if stays_apart else -first_id("checks", together)
+        return first_id("tables", series.table), first_id("tables", together), if_small
+
+    def _sources_with_many_parts(self, places: np.ndarray) -> np.ndarray:
+        parts = np.flatnonzero(np.bincount(places["part"]))
+        return np.flatnonzero(np.bincount(self._places["source"][parts]) > MAX_SEPARATE_PARTS)
+
+    def reduce(self, table: Table, detail: PartDetail) -> Table:
+        """Return one interval's counts in less detail."""
+        if detail == "large":
+            return self._with_small_parts_together(table)
+        parts = self._places["part"][table[_ID]]
+        is_wanted = parts != NO_PART
+        if detail == "failing":
+            is_wanted &= np.isin(parts, parts[table[_BAD].any(axis=0)])
+        return regroup(table[: _OUTCOMES.stop, is_wanted], self._places["part"].astype(np.int64))
+
+    def _with_small_parts_together(self, table: Table) -> Table:
+        places = self._places[table[_ID]]
+        requests = table[_OUTCOMES].sum(axis=0)
+        of_part = np.bincount(places["part"], requests)[places["part"]]
+        of_source = np.bincount(places["source"], requests)[places["source"]]
+        is_one_of_many = np.isin(places["source"], self._sources_with_many_parts(places))
+        is_small = is_one_of_many & (of_part < LARGE_SHARE * of_source)
+        renumbered = table.copy()
+        renumbered[_ID, is_small] = places["if_small"][is_small]
+        return sum_tables([renumbered])
+
+    def totals(self, kind: str, tables: list[Table]) -> Totals:
+        """Return dated tables as totals."""
+        if not tables:
+            return Totals.empty(kind)
+        rows = np.concatenate(tables, axis=1)
+        codes, key = np.unique(rows[_ID] * FLAGS + rows[_FLAGS], return_inverse=True)
+        keys = tuple(self._key_of(kind, *divmod(code, FLAGS)) for code in codes.tolist())
+        first = _OUTCOMES.stop if kind == "latency" else _OUTCOMES.start
+        counts = rows[first : first + len(KINDS[kind])]
+        totals = Totals(kind, keys, key, rows[START], rows[VERSION], counts)
+        return totals if len(set(keys)) == len(keys) else merge_totals([totals])
+
+    def _key_of(self, kind: str, number: int, flags: int) -> TotalKey:
+        key = key_of(kind, self._series[abs(number)], recused=bool(flags & RECUSED), excluded=bool(flags & EXCLUDED))
+        if number < 0 and key.table:
+            return replace(key, table=small_parts_of(key.table))
+        return key
+
+
+def dated(table: Table, start: int, version: int) -> Table:
+    """Return an interval's table as a dated one."""
+    return np.concatenate([table, np.full((2, table.shape[1]), [[start], [version]])])
+
+
+def summed_over_time(tables: Iterable[Table], start: int) -> Table:
+    """Add up dated tables of outcomes, one at a time. The sums are dated ``start``, and claim no sealed version."""
+    sums: Table = np.zeros((_OUTCOMES.stop, 0), np.int64)
+    for table in tables:
+        sums = sum_tables([sums, table[:START]])
+    return dated(sums, start, version=0)

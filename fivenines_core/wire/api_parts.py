@@ -1,0 +1,74 @@
+"""The parts of a service, such as its tenants, from ``GET /v1/services/NAME/parts`` (pure)."""
+
+import msgspec
+
+
+class Part(msgspec.Struct, frozen=True, kw_only=True):
+    """A tenant or a route, as its ``label`` says. Its figures cover 30 days, and mean the same as a ``Service``'s.
+
+    ``requests`` and ``failed_requests`` are as the source with the most failures counted them, with nothing taken off.
+    """
+
+    service: str
+    label: str
+    part: str
+    objective: float
+    uptime: float | None = None
+    uptime_verdict: str | None = None
+    downtime_seconds: float | None = None
+    downtime_allowed_seconds: float | None = None
+    downtime_budget_remaining: float | None = None
+    watched_seconds: float = 0.0
+    planned_seconds: float = 0.0
+    planned_downtime_seconds: float = 0.0
+    uptime_estimated: bool = False
+    requests: int = 0
+    failed_requests: int = 0
+
+
+class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
+    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` from failed probes."""
+
+    kind: str
+    began_at: float
+    ended_at: float
+    downtime_seconds: float
+    incident: str | None = None
+    summary: str = ""
+    is_ongoing: bool = False
+    seen_by: tuple[str, ...] = ()
+
+
+class PartWithOutages(Part, frozen=True, kw_only=True):
+    """A ``Part`` with its newest 100 ``outages``.
+
+    They add up to its downtime with ``earlier_seconds``, of older outages, and ``scattered_seconds``, of other failures.
+    """
+
+    at: float
+    time_zone: str = "UTC"
+    outages: list[PartOutage] = []
+    earlier_seconds: float = 0.0
+    scattered_seconds: float = 0.0
+
+
+class Parts(msgspec.Struct, frozen=True, kw_only=True):
+    """A page of a service's parts, worst first.
+
+    * ``computed_at``: the time of the figures; null while there are none yet. ``problem`` says why they are not renewed.
+    * ``counts``: all parts but ``other``, by ``uptime_verdict``. ``summary`` says it in a sentence, with the worst.
+    * ``total``: the parts that match the query.
+    * ``overflowing``: the sources that reached ``parts_max`` in the last day. ``warning`` gives the remedy.
+    """
+
+    at: float
+    service: str
+    label: str
+    computed_at: float | None = None
+    problem: str | None = None
+    counts: dict[str, int] = {}
+    summary: str = ""
+    total: int = 0
+    parts: list[Part] = []
+    overflowing: list[str] = []
+    warning: str | None = None
