@@ -62,7 +62,7 @@ async def _measure(folder: Path) -> float:
             results = [await scrape_at(source, session, start + second) for source in (server, server.durations)]
             if second > END_SECONDS - MEASURED_SECONDS:
                 cpu_seconds += time.process_time() - began
-                for reading in (reading for result in results for reading in result.readings):
+                for reading in (parts.total() for result in results for parts in result.by_part):
                     counted.update(requests=sum(reading.counts.values()), durations=sum(reading.latency))
         assert server.limits.interval_seconds == SCRAPE_SECONDS, "the collector would query at another pace"
         per_code = PODS * ROUTES * MEASURED_SECONDS

@@ -56,6 +56,9 @@ class Evaluator(EvaluatorState):
         """
         # A delayed result may still carry the name that its service had before it was renamed.
         entry = self.config.inventory.renames.entry(entry)
+        # The parts of a ``dynamodb:`` service are tables, and each table is judged by itself.
+        if entry.by_part and not self.config.inventory.has_traffic_alert(entry.by_part[0].series.table):
+            entry = entry.expanded()
         self._advance_clock(entry.received_at)
         run = self.faults.run
         is_from_canary = entry.vantage is Vantage.CANARY
@@ -94,7 +97,7 @@ class Evaluator(EvaluatorState):
             run("counters", self._prepare_counters, entry)
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
-        is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.targets)
+        is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.by_part or entry.targets)
         if self.traffic or (is_of_counters and self.config.inventory.services):
             run("traffic", self.require_traffic().ingest, entry, self.feed_at)
         if entry.vantage is Vantage.CANARY:
@@ -123,7 +126,7 @@ class Evaluator(EvaluatorState):
         the tables whose request counts that detector ignores because probes already cover them.
         """
         if entry.vantage is not Vantage.CANARY:
-            if entry.readings:
+            if entry.readings or entry.by_part:
                 self.require_counters()
             return
         for reading in entry.readings:

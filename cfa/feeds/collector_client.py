@@ -14,7 +14,7 @@ import msgspec
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
-from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
@@ -94,7 +94,7 @@ class CollectorClient:
 
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
-            headers = bearer_header(self._token_file)
+            headers = bearer_header(self._token_file) | {BY_PART_HEADER: "1"}
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=2.0)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
                 body = await _read_limited(response)

@@ -89,7 +89,7 @@ class VersionHistory:
         if at - self._swept_at >= _SWEEP_SECONDS:
             self._sweep(at)
         if entry.vantage is not Vantage.CUSTOMER:
-            for reading in entry.readings:
+            for reading in entry.readings_with_totals():
                 if reading.series.level is Level.ATTEMPT:
                     self._count(reading, int(max(0, min(reading.at, at)) // SLOT_SECONDS) * COLUMNS)
 

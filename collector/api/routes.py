@@ -19,6 +19,7 @@ from prometheus_client.registry import Collector
 from collector.api import parameters as query
 from collector.api.backlogs import BacklogQueue
 from collector.api.confirmations import ConfirmationApi
+from collector.api.expanded_feed import expand_entries
 from collector.api.http import make_expect_handler, render_metrics
 from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
@@ -267,7 +268,10 @@ class CollectorApi:
         page = await self._reader.feed(params.after, params.limit)
         if page[0] is not None and params.after < page[0] - 1:
             return self._gone_response(page, "older entries are not kept any more")
-        return web.Response(body=b"[" + b",".join(page[1]) + b"]", content_type="application/json")
+        _, entries = page
+        if codec.BY_PART_HEADER not in request.headers:
+            entries = await asyncio.to_thread(expand_entries, entries)
+        return web.Response(body=b"[" + b",".join(entries) + b"]", content_type="application/json")
 
     async def _read_issued_cursor(self) -> int:
         """Return the highest cursor that a reader may have seen, read on the writer's thread.

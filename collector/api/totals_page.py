@@ -41,12 +41,13 @@ class TotalsCollector(Collector):
     def __init__(self, totals: ExportTotals | None = None) -> None:
         self.totals = totals or ExportTotals()
         self._exemplars: dict[tuple[Cell, Outcome], Exemplar] = {}
+        self._has_warned = False
 
     def record(self, submission: Submission, at: float) -> None:
         """Count a submission that has been stored durably. ``at`` is its arrival time in epoch seconds."""
-        had_overflow = self.totals.overflow
         self._count(submission, at)
-        if self.totals.overflow and not had_overflow:
+        if self.totals.overflow and not self._has_warned:
+            self._has_warned = True
             logger.warning(
                 "more than %d combinations of check and location: the collector's /metrics and remote write count the "
                 "rest as _other; alerts, the console and reports are not affected",
@@ -56,6 +57,7 @@ class TotalsCollector(Collector):
     def _count(self, submission: Submission, at: float) -> None:
         if isinstance(submission, ScrapeSubmission):
             self.totals.add_readings(submission.readings, recused=False)
+            self.totals.add_parts(submission.by_part)
             return
         recused = self.totals.update_health(
             submission.host, () if submission.health is None else (submission.health,), at
@@ -81,6 +83,7 @@ class TotalsCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield every metric family that has data."""
+        self.totals.settle_parts()
         cells = dict(self.totals.cells)
         for (vantage, level), (counter, histogram) in NAMES.items():
             family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}

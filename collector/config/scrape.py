@@ -12,7 +12,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validat
 from collector.config.scrape_access import ScrapeAccess
 from collector.config.selector import parse_matchers, parse_selector
 from fivenines_core.model.settings import Public, Url
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.traffic import DEFAULT_PARTS_MAX, HIGHEST_PARTS_MAX, TrafficSource
 
 
 def _validate_selector(text: str) -> str:
@@ -100,6 +100,12 @@ class CountedRequests(BaseModel):
         None,
         description="The label that divides the service into parts, such as route. If unset, the service is "
         "counted as a whole.",
+    )
+    parts_max: int = Field(
+        DEFAULT_PARTS_MAX,
+        ge=1,
+        le=HIGHEST_PARTS_MAX,
+        description="How many parts are counted by name. Any further ones are counted together as `other`.",
     )
     duration: Annotated[str, AfterValidator(_validate_histogram_name)] | None = Field(
         None, description="The histogram of the requests' durations, such as shop_request_seconds."

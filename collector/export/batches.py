@@ -139,6 +139,7 @@ class SamplePacker:
             while entry is not None and entry.cursor <= frame.cursor:
                 self._add_entry(entry, changed)
                 entry = next(remaining_entries, None)
+            self.totals.settle_parts(changed)
             all_changed.cells |= changed.cells
             all_changed.missed |= changed.missed
             self._append_points(frame.at_ms, self._all_keys() if is_full(before, frame) else changed, points)
@@ -157,6 +158,7 @@ class SamplePacker:
         if entry.vantage is not Vantage.SERVER:
             is_untrusted = self.totals.update_health(entry.host, entry.health, entry.received_at)
         self.totals.add_readings(entry.readings, recused=is_untrusted, changed=changed)
+        self.totals.add_parts(entry.by_part)
         self.totals.add_unobserved(entry.zone, entry.unobserved, changed)
 
     def _samples(self, keys: ChangedKeys) -> Iterator[Sample]:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import CutOff, FeedEntry, Reading, RequestFate, TargetState, Unobserved
+from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, RequestFate, TargetState, Unobserved
 
 COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
@@ -19,7 +19,8 @@ COLLECTOR = "collector"
 class ScrapeSubmission:
     """Data that the collector scraped from servers. Unlike a batch, it has no sender or sequence number.
 
-    ``readings`` are the request counts of servers or of clients, and ``targets`` the state of each scraped server.
+    ``readings`` are the request counts of the bundled store, and ``by_part`` those of a service's servers or clients.
+    ``targets`` is the state of each scraped server.
     ``fates`` are the routers' reports on what happened to requests that failed for a client.
 
     ``unobserved`` records the scrapes that returned nothing, with the server's name as the endpoint. These records are
@@ -30,6 +31,7 @@ class ScrapeSubmission:
 
     zone: str
     readings: tuple[Reading, ...] = ()
+    by_part: tuple[PartReadings, ...] = ()
     targets: tuple[TargetState, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
     fates: tuple[RequestFate, ...] = ()
@@ -82,13 +84,15 @@ def build_feed_entry(
     ``excluded`` tells the alarm engine which counts an operator has taken out of the statistics, or put back.
     """
     if isinstance(submission, ScrapeSubmission):
+        counted = submission.readings or submission.by_part
         return FeedEntry(
             cursor=cursor,
             received_at=received_at,
             host=COLLECTOR,
             zone=submission.zone,
-            vantage=submission.readings[0].series.vantage if submission.readings else Vantage.SERVER,
+            vantage=counted[0].series.vantage if counted else Vantage.SERVER,
             readings=submission.readings,
+            by_part=submission.by_part,
             targets=submission.targets,
             fates=submission.fates,
             cut_off=submission.cut_off,

@@ -2,7 +2,8 @@
 
 A batch's identity, its counts and its entry in the feed (the ordered log that the alarm engine reads) are committed in
 one transaction. Until then they are *pending*: in memory, from where the feed serves them, and in the journal.
-Successes are pending for up to a minute, and everything is while the file cannot be written.
+Successes and services' scraped counts are pending for up to a minute, and everything is while the file cannot be
+written.
 
 Methods block and must be called on the thread of :mod:`collector.ledger.writer`; readers have their own connections
 (:mod:`collector.queries.ledger`).
@@ -37,7 +38,7 @@ from collector.ledger.file import (
     read_ledger_name,
 )
 from collector.ledger.journal import UNSYNCED_SECONDS, Journal
-from collector.ledger.pending import Admitted, FeedTail, Pending, has_failure
+from collector.ledger.pending import Admitted, FeedTail, Pending, has_failing_part, has_failure
 from collector.ledger.rebuild import Rebuilt
 from collector.ledger.sealing import RESTORED, Sealer
 from collector.ledger.series_numbers import SeriesRegistry
@@ -253,11 +254,13 @@ class Ledger:
     def _keep(self, admitted: list[Admitted], at: float, *, relaxed: bool) -> None:
         records = [record for record, _ in admitted]
         can_wait = relaxed and not any(has_failure(entry) for _, entry in admitted)
-        if self.problem or not can_wait or self.is_commit_due(at) or not self._journal.append(records, sync=False):
+        # A busy service has a failure in most scrapes. The journal makes it durable, without a row for each part.
+        sync = not can_wait or any(has_failing_part(entry) for _, entry in admitted)
+        if self.problem or not can_wait or self.is_commit_due(at) or not self._journal.append(records, sync=sync):
             with self._noting_failure():
                 self._commit(admitted)
                 return
-            if not self._journal.append(records, sync=not can_wait):
+            if not self._journal.append(records, sync=sync):
                 if not relaxed:
                     raise LedgerError(self.problem)
                 self._journal.record_gap()

@@ -13,12 +13,13 @@ from collector.ingest.sequence import Ranges
 from collector.ingest.submission import LastPoint
 from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
+from collector.ledger.part_sums import PartSums
 from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
-from fivenines_core.wire.series import CutOff, FeedEntry, Reading, Series, Unobserved
+from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, Series, Unobserved
 
 FEED_BYTES_MAX = 16 * 1024 * 1024
 FAILURE_BYTES_MAX = 16 * 1024 * 1024
@@ -114,8 +115,9 @@ class Pending:
         self.feed = FeedTail(after)
         self.feed_bytes = 0
         self.first_at: float | None = None
-        self.counts: dict[Series, dict[tuple[int, bool], list[int]]] = {}
-        """Count vectors by series, then by interval and whether the host was recused."""
+        self._counts: dict[Series, dict[tuple[int, bool], list[int]]] = {}
+        self._part_sums: dict[Series, PartSums] = {}
+        """Each scraped series' counts of its latest interval, which are not yet in ``_counts``."""
         self.unobserved: Counter[UnobservedKey] = Counter()
         self.senders: dict[tuple[str, str], tuple[Ranges, float]] = {}
         self.spans: dict[SpanKey, float] = {}
@@ -129,6 +131,12 @@ class Pending:
     def __bool__(self) -> bool:
         return bool(self.feed.rows or self.unobserved)
 
+    def counts(self) -> dict[Series, dict[tuple[int, bool], list[int]]]:
+        """Return the count vectors by series, then by interval and whether the host was recused."""
+        for series in list(self._part_sums):
+            self._settle_parts(series)
+        return self._counts
+
     def add(self, record: Record, entry: FeedEntry) -> None:
         """Add one submission."""
         if self.first_at is None:
@@ -138,6 +146,8 @@ class Pending:
             self._add_counts(reading, recused)
             if reading.failures and record.boot is not None:
                 self._add_failures(reading, record.at, recused)
+        for parts in entry.by_part:
+            self._add_parts(parts)
         self.add_unobserved(entry.host, entry.zone, (*entry.unobserved, *record.unobserved))
         if record.boot is not None:
             self.senders[entry.host, record.boot] = (record.seen, record.at)
@@ -171,8 +181,21 @@ class Pending:
                 key = UnobservedKey(interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK)
                 self.unobserved[key] += sum(counts.values())
 
+    def _add_parts(self, parts: PartReadings) -> None:
+        series = replace(parts.series, software_version=None)
+        start = interval_of(parts.at)
+        if series in self._part_sums and self._part_sums[series].at != start:
+            self._settle_parts(series)
+        if series not in self._part_sums:
+            self._part_sums[series] = PartSums(series, start)
+        self._part_sums[series].add(parts)
+
+    def _settle_parts(self, series: Series) -> None:
+        for reading in self._part_sums.pop(series).readings():
+            self._add_counts(reading, recused=False)
+
     def _add_counts(self, reading: Reading, recused: bool) -> None:
-        rows, key = self.counts.setdefault(reading.series, {}), (interval_of(reading.at), recused)
+        rows, key = self._counts.setdefault(reading.series, {}), (interval_of(reading.at), recused)
         vector = rows.get(key)
         if vector is None:
             vector = rows[key] = [0] * WIDTH
@@ -207,24 +230,29 @@ class Pending:
     def _drop_older_counts(self) -> None:
         """Replace the rows of the older half of the intervals by one count of unobserved probes for each host."""
         starts = sorted(
-            {start for rows in self.counts.values() for start, _ in rows} | {key.start for key in self.unobserved}
+            {start for rows in self._counts.values() for start, _ in rows} | {key.start for key in self.unobserved}
         )
         last = starts[len(starts) // 2]
         dropped: Counter[tuple[str, str]] = Counter()
         for key in [key for key in self.unobserved if key.start <= last]:
             dropped[key.host, key.zone] += self.unobserved.pop(key)
-        for series, rows in self.counts.items():
+        for series, rows in self._counts.items():
             for old in [(start, recused) for start, recused in rows if start <= last]:
                 attempts = sum(rows.pop(old)[: len(OUTCOMES)])
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1
-        self.counts = {series: rows for series, rows in self.counts.items() if rows}
+        self._counts = {series: rows for series, rows in self._counts.items() if rows}
         for (host, zone), count in (+dropped).items():
             key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)
             self.unobserved[key] = count
 
 
 def has_failure(entry: FeedEntry) -> bool:
-    """Return whether the entry counts anything but successes, or retracts failures."""
+    """Return whether the entry's ``readings`` count anything but successes, or it retracts failures."""
     outcomes = (outcome for reading in entry.readings for outcome, count in reading.counts.items() if count)
     return entry.cut_off is not None or any(outcome is not Outcome.SUCCESS for outcome in outcomes)
+
+
+def has_failing_part(entry: FeedEntry) -> bool:
+    """Return whether the entry's ``by_part`` counts anything but successes."""
+    return any(outcome is not Outcome.SUCCESS for parts in entry.by_part for outcome in parts.counts)

@@ -8,17 +8,19 @@ Totals are kept per cell, which here means one set of label values. The labels i
 There are no labels for hosts, partitions, routers or storage nodes; only the collector's database has that detail. The
 level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
 together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
-overflow.
+overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in ``service/other``.
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from collector.ledger.health_spans import GAP_SECONDS
+from collector.ledger.part_sums import PartSums
 from fivenines_core.model.subject import is_recused
+from fivenines_core.wire import traffic
 from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, CountVector, count_vector_of, merge
 from fivenines_core.wire.observation import Level, Vantage
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Reading, Series, Unobserved
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, PartReadings, Reading, Series, Unobserved
 
 CELL_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "table", "recused")
 MISSED_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "reason")
@@ -49,6 +51,8 @@ MISSED = "canary_probe_unobserved"
 
 Cell = tuple[str, ...]
 """The level, then the values of :data:`CELL_LABELS`."""
+_VANTAGE = 1 + CELL_LABELS.index("vantage")
+_TABLE = 1 + CELL_LABELS.index("table")
 Missed = tuple[str, ...]
 """The values of :data:`MISSED_LABELS`."""
 Sample = tuple[str, tuple[tuple[str, str], ...], int]
@@ -78,6 +82,7 @@ class ExportTotals:
     overflow: int = 0
     cells_max: int = CELLS_MAX
     _cell_of: dict[tuple[Series, bool], Cell] = field(default_factory=dict)
+    _part_sums: dict[Series, PartSums] = field(default_factory=dict)
 
     def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
@@ -98,6 +103,34 @@ class ExportTotals:
             self.cells[cell] = merge(self.cells.get(cell, EMPTY), count_vector_of(reading))
             if changed is not None:
                 changed.cells.add(cell)
+
+    def add_parts(self, by_part: Iterable[PartReadings]) -> None:
+        """Add a service's scraped counts. They reach their cells with the next :meth:`settle_parts`."""
+        for parts in by_part:
+            series = replace(parts.series, host="", software_version=None)
+            if series not in self._part_sums:
+                self._part_sums[series] = PartSums(series, parts.at)
+            self._part_sums[series].add(parts)
+
+    def settle_parts(self, changed: ChangedKeys | None = None) -> None:
+        """Bring the cells of parts up to date, noting them in ``changed`` if it is given."""
+        for sums in self._part_sums.values():
+            sums.keep_only(self._exported_parts(sums))
+            self.add_readings(sums.readings(), recused=False, changed=changed)
+        self._part_sums.clear()
+
+    def _exported_parts(self, sums: PartSums) -> set[str]:
+        """Return the parts that have a cell already, and as many others as there is room for."""
+        prefix = f"{sums.series.table}/"
+        of_source = (cell[_TABLE] for cell in self.cells if cell[_VANTAGE] == sums.series.vantage)
+        tables = {table for table in of_source if table.startswith(prefix)} - {prefix + traffic.OTHER}
+        exported = set()
+        for part in sorted(sums.parts - {traffic.OTHER}):
+            table = _truncate(prefix + part)
+            if table in tables or len(tables) < traffic.DEFAULT_PARTS_MAX:
+                tables.add(table)
+                exported.add(part)
+        return exported
 
     def add_unobserved(self, zone: str, unobserved: Iterable[Unobserved], changed: ChangedKeys | None = None) -> None:
         """Add planned probes that gave no usable result."""

@@ -19,7 +19,7 @@ import dataclasses
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Series
 
-VERSION = 5
+VERSION = 6
 """``PRAGMA user_version`` of a file of this schema."""
 
 SERIES_COLUMNS: tuple[str, ...] = tuple(
@@ -112,6 +112,7 @@ UPGRADES: dict[int, tuple[str, ...]] = {
     2: ("ALTER TABLE sealed ADD COLUMN cause TEXT NOT NULL DEFAULT ''", *SINCE_3),
     3: SINCE_4,
     4: SINCE_5,
+    5: (),  # entries in the feed and the journal may have ``by_part``, whose counts an older collector would drop
 }
 """The statements that upgrade a file to the next schema version, keyed by its current version."""
 

@@ -50,7 +50,7 @@ def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -
 def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending) -> None:
     """Write pending rows; call this within a transaction."""
     counts = []
-    for series, rows in pending.counts.items():
+    for series, rows in pending.counts().items():
         # The ledger omits the software version, because each deployment would double its series.
         number = registry.intern(series if series.software_version is None else replace(series, software_version=None))
         counts += [(start, number, int(recused), *vector) for (start, recused), vector in rows.items()]
@@ -91,7 +91,7 @@ def record_lost_time(
     first = interval_of(since) - INTERVAL_SECONDS
     for start, number, _, *vector in database.execute("SELECT * FROM running WHERE start >= ?", (first,)):
         attempts[registry.get(number), start] += sum(vector[: len(OUTCOMES)])
-    for series, rows in pending.counts.items():
+    for series, rows in pending.counts().items():
         attempts.update(
             {(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first}
         )

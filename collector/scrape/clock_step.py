@@ -3,7 +3,7 @@
 from dataclasses import replace
 from math import inf
 
-from fivenines_core.wire.series import Reading
+from fivenines_core.wire.series import PartReadings
 
 MIN_STEP_SECONDS = 5.0
 
@@ -24,9 +24,9 @@ class ClockStep:
             self._noticed_at = time_of_day
         self._offset = offset
 
-    def taken_off(self, reading: Reading) -> Reading:
-        """Return a reading without the skipped time, if its two samples lie on either side of the step."""
-        began_before = reading.at - reading.covered_seconds < self._noticed_at - 1  # its times are rounded down
-        if began_before and reading.covered_seconds > self._seconds:
-            return replace(reading, covered_seconds=reading.covered_seconds - self._seconds)
-        return reading
+    def taken_off(self, counts: PartReadings) -> PartReadings:
+        """Return counts without the skipped time, if their two samples lie on either side of the step."""
+        began_before = counts.at - counts.covered_seconds < self._noticed_at - 1  # the times are rounded down
+        if began_before and counts.covered_seconds > self._seconds:
+            return replace(counts, covered_seconds=counts.covered_seconds - self._seconds)
+        return counts

@@ -9,14 +9,21 @@ counts must never be added together, so a series has either a ``router`` label o
 
 from collections.abc import Mapping
 from dataclasses import replace
+from itertools import repeat
 from math import isfinite
+from operator import lt
 
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
-from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, SAMPLES_MAX, ScrapedPage, labels_of
+from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, ScrapedPage, labels_of
+from collector.scrape.metrics_page import SAMPLES_PER_PART
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
+
+GONE_SAMPLES_MAX = SAMPLES_PER_PART * HIGHEST_PARTS_MAX
+"""A baseline remembers this many counters that are no longer shown, which is as many as the largest page has."""
 
 _OPERATIONS = frozenset(OperationClass)
 _OUTCOMES = frozenset(Outcome)
@@ -35,6 +42,8 @@ def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
     increased = {}
     for name, value in now.counters.items():
         previous_value = previous.get(name, 0.0)
+        if value == previous_value:
+            continue
         increase = value - previous_value if value >= previous_value else value
         if isfinite(increase) and increase >= 1:
             increased[name] = min(round(increase), COUNT_MAX)
@@ -43,7 +52,11 @@ def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
 
 def next_baseline(before: ScrapedPage | None, now: ScrapedPage) -> ScrapedPage:
     """Return the baseline for the next scrape. A counter that is missing or not finite keeps its previous value."""
-    if before is None or has_restarted(before, now) or len(before.counters) > 2 * SAMPLES_MAX:
+    if before is None:
+        return now
+    is_complete = before.counters.keys() <= now.counters.keys() and isfinite(sum(now.counters.values()))
+    has_too_many_gone = len(before.counters) - len(now.counters) > GONE_SAMPLES_MAX
+    if is_complete or has_too_many_gone or has_restarted(before, now):
         return now
     numbers = {name: value for name, value in now.counters.items() if isfinite(value)}
     return replace(now, counters=before.counters | numbers)
@@ -59,10 +72,19 @@ def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
         return before.starts != now.starts
     if before.identity_lines != now.identity_lines:
         return True
+    if not has_lower_counter(before, now):
+        return False
     value_pairs = [
         (value, now.counters[name]) for name, value in before.counters.items() if value > 0 and name in now.counters
     ]
     return sum(later < earlier for earlier, later in value_pairs) * 2 > len(value_pairs)
+
+
+def has_lower_counter(before: ScrapedPage, now: ScrapedPage) -> bool:
+    """Return True if a counter is lower than before. One that is gone counts as zero."""
+    # Each page is asked several times, so the loop is left to built-in functions.
+    later_values = map(now.counters.get, before.counters, repeat(0.0))
+    return any(map(lt, later_values, before.counters.values()))
 
 
 def family_of(target: ScrapeTarget) -> str:

@@ -7,13 +7,21 @@ the program calls the counter.
 """
 
 import re
+import sys
+from collections import defaultdict
+from collections.abc import Iterable
 from functools import lru_cache
 from math import isfinite
 
+from collector.config.scrape import CountedRequests
+from collector.config.selector import match_all, parse_selector
 from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError, labels_of
 from collector.scrape.processes import ProcessSnapshot
 
 START, CPU = "process_start_time_seconds", "process_cpu_seconds_total"
+SAMPLES_PER_PART = 10
+_UNSELECTED = "unselected"
+"""Stands for the labels of every sample that the ``total`` selector leaves out."""
 _LABELS = r'\{((?:[^"}\n]++|"(?:[^"\\\n]++|\\.)*+")*+)\}[ \t]*'
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
 
@@ -28,38 +36,90 @@ def bucket_sample_name(histogram: str | None) -> str:
     return f"{histogram}_bucket" if histogram else ""
 
 
-def read(text: str, counter: str, histogram: str | None = None, build_info: str | None = None) -> ProcessSnapshot:
-    """Parse a page into one process's counters, which are empty if the counter is absent.
+def samples_max(counters: CountedRequests) -> int:
+    """Return the limit on a counter's samples on one page. More indicates a label with unbounded values."""
+    return max(SAMPLES_MAX, SAMPLES_PER_PART * counters.parts_max)
 
-    Raises :class:`~collector.scrape.exposition.NotMetricsError`.
+
+class PageReader:
+    """Reads the pages of one target.
+
+    A sample's *head* is its name and labels, as written. Heads rarely change between pages, so each is parsed once.
     """
-    samples = _parse_samples(text, counter, bucket_sample_name(histogram), build_info or "", CPU)
-    starts = {labels: value for labels, value in samples.get(START, {}).items() if isfinite(value)}
-    counters: dict[str, float] = next((samples[name] for name in counter_names(counter) if name in samples), {})
-    if len(counters) > SAMPLES_MAX:
-        raise NotMetricsError(f"{len(counters)} samples of {counter}, at most {SAMPLES_MAX}")
-    build = next((labels for labels, value in samples.get(build_info or "", {}).items() if value), "{}")
-    return ProcessSnapshot(
-        start_labels="".join(sorted(starts)),
-        counters=counters,
-        buckets=samples.get(bucket_sample_name(histogram), {}),
-        started_at=round(min(starts.values(), default=0.0), 3),
-        cpu_seconds=sum(samples.get(CPU, {}).values()),
-        build=build,
-    )
 
+    def __init__(self, counters: CountedRequests) -> None:
+        self._counter, self._matchers = parse_selector(counters.total)
+        self._bucket = bucket_sample_name(counters.duration)
+        self._build_info = counters.build_info or ""
+        self._samples_max = samples_max(counters)
+        self._counted_names = (*counter_names(self._counter), self._bucket)
+        names = filter(None, (*self._counted_names, self._build_info, CPU, START))
+        self._pattern = re.compile(rf"[ \t]*({_any_of(names)})(?:[ \t]*{_LABELS}|[ \t]+)([^\s{{]\S*)")
+        self._heads: dict[str, tuple[str, str]] = {}
+        """The name and the canonical labels of each head."""
 
-def is_idle(text: str, counter: str) -> bool:
-    """Return True if the page declares the counter but has no samples yet, as with a labelled counter never used."""
-    return not _parse_samples(text, counter).keys() - {START} and _type_line_pattern(counter).search(text) is not None
+    def read(self, text: str) -> ProcessSnapshot:
+        """Parse a page into the samples that the ``total`` selector matches. There are none if the counter is absent.
 
+        Raises :class:`~collector.scrape.exposition.NotMetricsError`.
+        """
+        samples = self._parse_samples(text)
+        name, alternative = counter_names(self._counter)
+        counters = samples[name] or samples[alternative]
+        counters.pop(_UNSELECTED, None)
+        samples[self._bucket].pop(_UNSELECTED, None)
+        if len(counters) > self._samples_max:
+            self._heads.clear()
+            raise NotMetricsError(
+                f"{len(counters)} samples of {name}, at most {self._samples_max}; "
+                "select fewer in `total`, or raise parts_max"
+            )
+        starts = {labels: value for labels, value in samples[START].items() if isfinite(value)}
+        return ProcessSnapshot(
+            start_labels="".join(sorted(starts)),
+            counters=counters,
+            buckets=samples[self._bucket],
+            started_at=round(min(starts.values(), default=0.0), 3),
+            cpu_seconds=sum(samples[CPU].values()),
+            build=next((labels for labels, value in samples[self._build_info].items() if value), "{}"),
+        )
 
-def _parse_samples(text: str, counter: str, *others: str) -> dict[str, dict[str, float]]:
-    """Return the values of the requested metrics, by sample name and labels."""
-    samples: dict[str, dict[str, float]] = {}
-    for name, labels, value in _sample_pattern(counter, *others).findall(text):
-        samples.setdefault(name, {})[canonical_labels(labels)] = parse_number(value)
-    return samples
+    def is_idle(self, text: str) -> bool:
+        """Return True if the page declares the counter but has no samples yet, as with a labelled counter never used."""
+        names = counter_names(self._counter)
+        is_declared = re.search(rf"^#[ \t]*TYPE[ \t]+(?:{_any_of(names)})[ \t]", text, re.MULTILINE) is not None
+        return is_declared and self._parse_samples(text).keys().isdisjoint(names)
+
+    def _parse_samples(self, text: str) -> defaultdict[str, dict[str, float]]:
+        """Return the values of the wanted metrics, by sample name and labels."""
+        lines = text.split("\n")
+        if len(self._heads) > 2 * len(lines):  # most are of series that are gone
+            self._heads.clear()
+        samples: defaultdict[str, dict[str, float]] = defaultdict(dict)
+        for line in lines:
+            head, _, value = line.rpartition(" ")
+            if known := self._heads.get(head):
+                name, labels = known
+                try:
+                    samples[name][labels] = float(value)
+                    continue
+                except ValueError:
+                    pass  # more than a number follows the head
+            if match := self._pattern.match(line):
+                name, labels = self._parse_head(match)
+                samples[name][labels] = parse_number(match[3])
+        return samples
+
+    def _parse_head(self, sample: re.Match[str]) -> tuple[str, str]:
+        head = sample.string[: sample.start(3)].rstrip()
+        if head not in self._heads:
+            name = sample[1]
+            labels = canonical_labels(sample[2] or "")
+            if self._matchers and name in self._counted_names and not match_all(self._matchers, labels_of(labels)):
+                labels = _UNSELECTED
+            # A service's replicas have the same heads, and share these strings.
+            self._heads[sys.intern(head)] = (sys.intern(name), sys.intern(labels))
+        return self._heads[head]
 
 
 def list_counters(text: str) -> list[str]:
@@ -67,7 +127,6 @@ def list_counters(text: str) -> list[str]:
     return re.findall(r"^# TYPE (\S+) (?:counter|histogram|summary)\b", text, re.MULTILINE)
 
 
-@lru_cache(maxsize=2 * SAMPLES_MAX)  # label sets repeat from scrape to scrape
 def canonical_labels(labels: str) -> str:
     """Normalise a label set, sorted and without spaces: ``{code="200",route="/"}``."""
     return "{" + ",".join([f'{name}="{value}"' for name, value in sorted(_LABEL.findall(labels))]) + "}"
@@ -93,13 +152,5 @@ def parse_number(text: str) -> float:
         raise NotMetricsError(f"not a number: {text[:40]!r}") from error
 
 
-@lru_cache(maxsize=64)
-def _sample_pattern(counter: str, *others: str) -> re.Pattern[str]:
-    names = "|".join(map(re.escape, filter(None, (*counter_names(counter), *others, START))))
-    return re.compile(rf"^[ \t]*({names})(?:[ \t]*{_LABELS}|[ \t]+)([^\s{{]\S*)", re.MULTILINE)
-
-
-@lru_cache(maxsize=64)
-def _type_line_pattern(counter: str) -> re.Pattern[str]:
-    names = "|".join(map(re.escape, counter_names(counter)))
-    return re.compile(rf"^#[ \t]*TYPE[ \t]+(?:{names})[ \t]", re.MULTILINE)
+def _any_of(names: Iterable[str]) -> str:
+    return "|".join(map(re.escape, names))

@@ -1,52 +1,100 @@
-"""Split a service's request counts into components, such as its routes, and limit their number (pure).
+"""Tell from a sample's labels which part of a service it counts, and limit the number of parts (pure).
 
-The ``part`` setting names the metric label whose value is the component. The ledger (the collector's database) stores
-each component in its ``table`` column as ``service/component``. For example, with ``part: route``, requests to the
-service ``shop`` with the label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
+The ``part`` setting names the metric label whose value is the part. The ledger (the collector's database) stores each
+part in its ``table`` column as ``service/part``. For example, with ``part: route``, requests to the service ``shop``
+with the label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
 """
 
+import sys
 from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import lru_cache
 
 from collector.config.scrape import ServiceCounters
+from collector.config.selector import match_all, parse_matchers
 from collector.ingest.shape import TEXT_LENGTH_MAX
+from collector.scrape.exposition import labels_of
+from collector.scrape.metrics_page import parse_number, samples_max
 from fivenines_core.model.part_name import part_name
+from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
-PARTS_MAX = 200
-"""The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
+
+@dataclass(frozen=True, slots=True)
+class Meaning:
+    """What one sample counts. ``version`` is the value of its ``version_label``, if it has one."""
+
+    part: str
+    is_beyond_limit: bool
+    outcome: Outcome
+    version: str
+    bound: float | None
+    """The upper bound of a histogram's bucket, or None for a sample of the counter."""
 
 
 class ServiceComponents:
-    """The components of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit."""
+    """The parts of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit.
+
+    ``meaning_of`` returns the :class:`Meaning` of a sample's labels, which it parses only once.
+    """
 
     def __init__(self, counters: ServiceCounters) -> None:
-        self._service, self._label = counters.service, counters.part
+        self._config = counters
+        self._bad_matchers = parse_matchers(counters.bad)
+        self._excluded_matchers = parse_matchers(counters.excluded or "")
         self._known: set[str] = set()
         self.overflowed = 0
-
-    def table(self, labels: Mapping[str, str]) -> str:
-        """Return the ledger table name for requests with these labels."""
-        if self._label is None:
-            return f"{self._service}/{UNSPLIT}"
-        component = part_name(labels.get(self._label, ""))
-        return f"{self._service}/{self._admit(component)}"
+        self.meaning_of = lru_cache(maxsize=2 * samples_max(counters))(self._interpret)
 
     @property
     def description(self) -> str:
-        """A count for display, such as ``3 routes``. Empty if the service is not split into components."""
-        if self._label is None:
+        """A count for display, such as ``3 routes``. Empty if the service is not split into parts."""
+        label = self._config.part
+        if label is None:
             return ""
-        number = f"more than {PARTS_MAX}" if self.overflowed else str(len(self._known))
-        return f"{number} {self._label}{'' if number == '1' else 's'}"
+        if self.overflowed:
+            return f"more than {self._config.parts_max} {label}s (raise parts_max to count each by name)"
+        return f"1 {label}" if len(self._known) == 1 else f"{len(self._known)} {label}s"
 
-    def _admit(self, component: str) -> str:
-        """Register the component and return its name. Return ``OTHER`` if the name is invalid or the limit is reached."""
-        if component in self._known:
-            return component
-        if not component or not component.isprintable() or len(self._service) + 1 + len(component) > TEXT_LENGTH_MAX:
-            return OTHER
-        if len(self._known) >= PARTS_MAX:
-            self.overflowed += 1
-            return OTHER
-        self._known.add(component)
-        return component
+    @property
+    def needed_labels(self) -> set[str]:
+        """The labels without which parts or failures cannot be recognised.
+
+        Those in negative matchers are not among them: with ``error!=""``, only failures may have the label.
+        """
+        matchers = (*self._bad_matchers, *self._excluded_matchers)
+        needed = {matcher.label for matcher in matchers if not matcher.operator.startswith("!")}
+        if self._config.part:
+            needed.add(self._config.part)
+        return needed
+
+    def _interpret(self, sample: str) -> Meaning:
+        labels = labels_of(sample)
+        part = self._part(labels)
+        is_admitted = part == OTHER or self._admit(part)
+        return Meaning(
+            part=sys.intern(part) if is_admitted else OTHER,
+            is_beyond_limit=not is_admitted,
+            outcome=self._outcome(labels),
+            version=labels.get(self._config.version_label or "", ""),
+            bound=parse_number(labels["le"]) if "le" in labels else None,
+        )
+
+    def _part(self, labels: Mapping[str, str]) -> str:
+        """Return the part that the labels name, or ``OTHER`` if they have no name that can be stored."""
+        if self._config.part is None:
+            return UNSPLIT
+        part = part_name(labels.get(self._config.part, ""))
+        is_too_long = len(f"{self._config.service}/{part}") > TEXT_LENGTH_MAX
+        return part if part and part.isprintable() and not is_too_long else OTHER
+
+    def _admit(self, part: str) -> bool:
+        """Add a part while there is room, and return whether it is known."""
+        if len(self._known) < self._config.parts_max:
+            self._known.add(part)
+        return part in self._known
+
+    def _outcome(self, labels: Mapping[str, str]) -> Outcome:
+        if self._excluded_matchers and match_all(self._excluded_matchers, labels):
+            return Outcome.CUSTOMER_FAULT
+        return Outcome.SERVER_FAULT if match_all(self._bad_matchers, labels) else Outcome.SUCCESS

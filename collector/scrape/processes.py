@@ -31,4 +31,4 @@ class ProcessSnapshot(NamedTuple):
     @property
     def counts(self) -> ScrapedPage:
         """The counters and buckets as one page, since a restart resets them together."""
-        return ScrapedPage(counters=self.counters | self.buckets)
+        return ScrapedPage(counters=self.counters | self.buckets if self.buckets else self.counters)

@@ -30,7 +30,7 @@ from collector.scrape.series_tracker import (
 )
 from collector.scrape.server import FetchLimits, ScrapeResult
 from collector.scrape.service_server import Sampling, ServiceServer
-from fivenines_core.wire.series import Reading, seconds_covered
+from fivenines_core.wire.series import PartReadings, seconds_covered
 
 RAW_DURATIONS_SERIES_MAX = 500
 """If the counter has more series than this, Prometheus sums the histogram."""
@@ -102,7 +102,7 @@ class PrometheusServer:
         if missing := self._service.missing_labels([_format_labels(dict.fromkeys(names, ""))]):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         return ScrapeResult(
-            readings=self._readings(progress.increases, builds, _clock_correction(progress.newest, at)),
+            by_part=self._readings(progress.increases, builds, _clock_correction(progress.newest, at)),
             problem="partial_response" if response.warning else "",
             detail=response.warning,
             warning=self._check_histogram(buckets) if self._reads_buckets else "",
@@ -112,14 +112,14 @@ class PrometheusServer:
     def _check_histogram(self, buckets: Iterable[QuerySeries]) -> str:
         return histogram_problem(self._config, {parse_number(series.metric.get("le", "inf")) for series in buckets})
 
-    def _readings(self, increases: Iterable[Increase], builds: _Builds, correction: float) -> tuple[Reading, ...]:
+    def _readings(self, increases: Iterable[Increase], builds: _Builds, correction: float) -> tuple[PartReadings, ...]:
         """Convert the increases to readings, oldest first. Each has the time of its sample plus ``correction``."""
         by_sampling: dict[Sampling, list[Increase]] = {}
         for increase in increases:
             observer = self._observers.of(increase.track.labels)
             sampling = Sampling(observer, int(increase.at + correction), seconds_covered(increase.since, increase.at))
             by_sampling.setdefault(sampling, []).append(increase)
-        readings: list[Reading] = []
+        readings: list[PartReadings] = []
         for sampling in sorted(by_sampling, key=lambda each: each.at):
             readings += self._service.readings(self._sums_by_version(by_sampling[sampling], builds), sampling)
         return tuple(readings)
@@ -202,7 +202,7 @@ class SummedDurations:
             self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS
 
         bounds = {parse_number(series.metric.get("le", "inf")) for series in response.data.result}
-        return ScrapeResult(readings=readings, warning=histogram_problem(self._config, bounds), commit=commit)
+        return ScrapeResult(by_part=readings, warning=histogram_problem(self._config, bounds), commit=commit)
 
 
 class PrometheusSurvey(ServiceServer):
@@ -217,7 +217,8 @@ class PrometheusSurvey(ServiceServer):
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         response = parse_response(text)
-        counters = response.named(*counter_names(self._counter_name))
+        name, _ = parse_selector(self._config.total)
+        counters = response.named(*counter_names(name))
         buckets = response.named(bucket_sample_name(self._config.duration))
         if not counters or (self._config.duration and not buckets):
             _refuse_native_histograms(response)

@@ -149,9 +149,7 @@ class Replicas:
 
 def _has_fallen(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:
     """Return True if a counter is lower or gone. The CPU time tells apart replicas that serve equally many requests."""
-    later = after.counts.counters
-    has_less_cpu = after.cpu_seconds < before.cpu_seconds
-    return has_less_cpu or any(later.get(sample, 0.0) < value for sample, value in before.counts.counters.items())
+    return after.cpu_seconds < before.cpu_seconds or deltas.has_lower_counter(before.counts, after.counts)
 
 
 def _never_fall(pages: Sequence[ProcessSnapshot]) -> bool:
@@ -165,7 +163,8 @@ def _are_several(stored: ProcessSnapshot, burst: Sequence[ProcessSnapshot]) -> b
 
 
 def _total(page: ScrapedPage) -> float:
-    return sum(filter(isfinite, page.counters.values()))
+    total = sum(page.counters.values())
+    return total if isfinite(total) else sum(filter(isfinite, page.counters.values()))
 
 
 def _is_leap(baseline: ScrapedPage, total: float) -> bool:

@@ -139,10 +139,10 @@ class Scraper:
             self._metrics.samples_skipped.inc(result.skipped)
         changed = self._update_state(target, result, at)
         self._clock_step.follow(self._clock(), asyncio.get_running_loop().time())
-        readings = tuple(map(self._clock_step.taken_off, result.readings))
+        by_part = tuple(map(self._clock_step.taken_off, result.by_part))
         try:
-            if readings:
-                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=readings))
+            if result.readings or by_part:
+                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=result.readings, by_part=by_part))
             result.commit()
             if changed:  # in an entry of its own, because one with clients' counts has the customers' vantage
                 await self._writer.submit(ScrapeSubmission(zone=target.zone, targets=changed))

@@ -5,15 +5,16 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from collector.config.scrape import ScrapeTarget
-from fivenines_core.wire.series import Reading
+from fivenines_core.wire.series import PartReadings, Reading
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScrapeResult:
     """The result of one scrape.
 
-    ``readings`` holds the request counts since the previous scrape. ``problem`` is a short code if the scrape gave no
-    usable data, and ``detail`` is a human-readable explanation. ``skipped`` counts unrecognised samples.
+    The request counts since the previous scrape are in ``readings`` for the bundled store, and in ``by_part`` for a
+    service. ``problem`` is a short code if the scrape gave no usable data, and ``detail`` is a human-readable
+    explanation. ``skipped`` counts unrecognised samples.
     ``warning`` says what is not counted although the scrape succeeded.
 
     Call ``commit`` once the readings are stored, to make this scrape the baseline for the next one. If it is not
@@ -24,6 +25,7 @@ class ScrapeResult:
     """
 
     readings: tuple[Reading, ...] = ()
+    by_part: tuple[PartReadings, ...] = ()
     gauges: Mapping[str, float] = field(default_factory=dict)
     skipped: int = 0
     problem: str = ""

@@ -5,27 +5,26 @@ them by component, such as a route. The results are readings (counts per label s
 collector's database.
 """
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.config.selector import match_all, parse_matchers, parse_selector
 from collector.ingest.shape import COUNT_MAX
-from collector.scrape import deltas, metrics_page
+from collector.scrape import deltas
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
 from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
-from collector.scrape.metrics_page import bound_of, without_bound
+from collector.scrape.metrics_page import PageReader, bound_of, without_bound
 from collector.scrape.observers import Observer
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.replicas import INDISTINCT, Replicas
 from collector.scrape.server import PAGE_LIMITS, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import Reading, Series, seconds_covered
+from fivenines_core.wire.series import PartReadings, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
 
 _VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
@@ -48,11 +47,7 @@ class ServiceServer:
         self.target = target
         self.observer = Observer(target.name, target.zone)
         self._config, self._components = counters, components
-        self._counter_name, self._total_matchers = parse_selector(counters.total)
-        self._bad_matchers, self._excluded_matchers = (
-            parse_matchers(counters.bad),
-            parse_matchers(counters.excluded or ""),
-        )
+        self._reader = PageReader(counters)
         self._replicas = Replicas()
         self._versions = VersionLimiter()
 
@@ -93,56 +88,44 @@ class ServiceServer:
                 "several processes respond, with the same process_start_time_seconds, none, or one that keeps changing"
             )
             return ScrapeResult(problem=INDISTINCT, detail=detail, commit=commit)
-        if not process.counters and not metrics_page.is_idle(text, self._counter_name):
+        if not process.counters and not self._reader.is_idle(text):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
-        if process.counters and (missing := self.missing_labels(list(process.counters))):
+        if process.counters and (missing := self.missing_labels(process.counters)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         since = self._replicas.counted_since(process, at)
         sampling = Sampling(self.observer, int(at), seconds_covered(since, at))
         return ScrapeResult(
-            readings=self.readings(self._increases_by_version(process, at), sampling),
+            by_part=self.readings(self._increases_by_version(process, at), sampling),
             warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if process.counters else "",
             commit=commit,
         )
 
     def readings(
         self, increases_by_version: Mapping[str, Mapping[str, int]], sampling: Sampling
-    ) -> tuple[Reading, ...]:
+    ) -> tuple[PartReadings, ...]:
         """Convert the increases of counters and buckets, by software version and label set, to ledger readings."""
         has_versions = self._config.build_info or self._config.version_label
         admitted: dict[str | None, Counter[str]] = {}
         for reported, increases in increases_by_version.items():
             version = self._versions.admit(reported, sampling.at) if has_versions else None
             admitted.setdefault(version, Counter()).update(increases)
-        readings: list[Reading] = []
-        for version, increases in admitted.items():
-            latencies = self._latencies(increases)
-            counts = self._counts_by_table(increases)
-            timed_tables = [table for table, buckets in latencies.items() if any(buckets)]
-            readings += (
-                Reading(
-                    series=self._series(sampling.observer, table, version),
-                    at=sampling.at,
-                    counts=counts.get(table, {}),
-                    latency=latencies.get(table, ()),
-                    covered_seconds=sampling.covered_seconds,
-                )
-                for table in dict.fromkeys([*timed_tables, *counts])
-            )
-        return tuple(readings)
+        readings = [self._by_part(increases, sampling, version) for version, increases in admitted.items()]
+        return tuple(parts for parts in readings if parts.counts or parts.latency)
 
     def _increases_by_version(self, process: ProcessSnapshot, at: float) -> Mapping[str, Mapping[str, int]]:
         """Return the counters' increases, grouped by software version. A histogram that grew has all its buckets."""
         increases = self._replicas.increases(process, at)
-        grown = {without_bound(sample) for sample in increases if sample in process.buckets}
+        grown = {without_bound(bucket) for bucket in process.buckets if bucket in increases}
         increases = {bucket: 0 for bucket in process.buckets if without_bound(bucket) in grown} | increases
-        build_info, label = self._config.build_info, self._config.version_label
-        if not build_info and not label:
+        if not increases:
+            return {}
+        if self._config.build_info:
+            return {labels_of(process.build).get(self._config.version_label or "version", ""): increases}
+        if not self._config.version_label:
             return {"": increases}
-        by_version: dict[str, dict[str, int]] = {}
+        by_version: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for sample, increase in increases.items():
-            version = labels_of(process.build if build_info else sample).get(label or "version", "")
-            by_version.setdefault(version, {})[sample] = increase
+            by_version[self._components.meaning_of(sample).version][sample] = increase
         return by_version
 
     def total(self, text: str) -> dict[str, dict[Outcome, int]]:
@@ -150,7 +133,8 @@ class ServiceServer:
         counted: Counter[str] = Counter()
         for process in self._parse_processes(text):
             counted.update(deltas.increases(ScrapedPage(), ScrapedPage(counters=process.counters)))
-        return self._counts_by_table(counted)
+        parts = self._by_part(counted, Sampling(self.observer, 0, 1), None)
+        return {reading.series.table: reading.counts for reading in parts.readings()}
 
     def labels(self, text: str) -> list[str]:
         """Return the names of the counter's labels."""
@@ -169,74 +153,53 @@ class ServiceServer:
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
-        process = metrics_page.read(text, self._counter_name, self._config.duration, self._config.build_info)
-        return [
-            process._replace(
-                counters=self._filter_samples(process.counters), buckets=self._filter_samples(process.buckets)
-            )
-        ]
+        return [self._reader.read(text)]
 
-    def _filter_samples(self, samples: dict[str, float]) -> dict[str, float]:
-        if not self._total_matchers:
-            return samples
-        return {
-            sample: value for sample, value in samples.items() if match_all(self._total_matchers, labels_of(sample))
-        }
-
-    def missing_labels(self, samples: list[str]) -> list[str]:
-        """Return the labels that are needed to identify components or failures but that no sample has.
-
-        Labels in negative matchers are not required: with ``error!=""``, only failures may have the label.
-        """
-        needed = {
-            matcher.label
-            for matcher in (*self._bad_matchers, *self._excluded_matchers)
-            if not matcher.operator.startswith("!")
-        }
-        needed |= {self._config.part} if self._config.part else set()
+    def missing_labels(self, samples: Collection[str]) -> list[str]:
+        """Return the labels that are needed to identify parts or failures but that no sample has."""
         return sorted(
             label
-            for label in needed
+            for label in self._components.needed_labels
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
-    def _counts_by_table(self, increases: Mapping[str, int]) -> dict[str, dict[Outcome, int]]:
-        """Group increases by component and outcome."""
-        by_table: dict[str, dict[Outcome, int]] = {}
+    def _by_part(self, increases: Mapping[str, int], sampling: Sampling, version: str | None) -> PartReadings:
+        """Sum the increases of one software version by part and outcome."""
+        counts: defaultdict[Outcome, dict[str, int]] = defaultdict(dict)
+        histograms: defaultdict[tuple[str, str], Counter[float]] = defaultdict(Counter)
         for sample, increase in increases.items():
-            labels = labels_of(sample)
-            if "le" not in labels:
-                counts = by_table.setdefault(self._components.table(labels), {})
-                outcome = self._outcome(labels)
-                counts[outcome] = min(counts.get(outcome, 0) + increase, COUNT_MAX)
-        return by_table
+            meaning = self._components.meaning_of(sample)
+            if meaning.is_beyond_limit:
+                self._components.overflowed += 1
+            if meaning.bound is None:
+                by_part = counts[meaning.outcome]
+                count = by_part.get(meaning.part, 0) + increase
+                by_part[meaning.part] = min(count, COUNT_MAX)
+            elif meaning.outcome is Outcome.SUCCESS:
+                histograms[meaning.part, without_bound(sample)][meaning.bound] += increase
+        return PartReadings(
+            series=self._series(sampling.observer, version),
+            at=sampling.at,
+            counts=dict(counts),
+            latency=self._latencies(histograms),
+            has_overflowed=self._components.overflowed > 0,
+            covered_seconds=sampling.covered_seconds,
+        )
 
-    def _latencies(self, increases: Mapping[str, int]) -> dict[str, tuple[int, ...]]:
-        """Return the latency histogram of each component's successful requests."""
-        histograms: dict[tuple[str, str], Counter[float]] = {}
-        for sample, increase in increases.items():
-            labels = labels_of(sample)
-            if "le" in labels and self._outcome(labels) is Outcome.SUCCESS:
-                table = self._components.table(labels)
-                histograms.setdefault((table, without_bound(sample)), Counter())[bound_of(sample)] += increase
-        by_table: dict[str, list[tuple[int, ...]]] = {}
-        for (table, _), by_bound in histograms.items():
-            if is_countable(by_bound) and (unit := unit_ms(self._config, by_bound)):
-                buckets = to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()})
-                by_table.setdefault(table, []).append(buckets)
-        return {table: tuple(map(sum, zip(*rows, strict=True))) for table, rows in by_table.items()}
+    def _latencies(self, histograms: Mapping[tuple[str, str], Mapping[float, int]]) -> dict[str, tuple[int, ...]]:
+        """Sum histograms, which are given by part and labels, into the ledger's buckets of each part."""
+        by_part: defaultdict[str, list[tuple[int, ...]]] = defaultdict(list)
+        for (part, _), by_bound in histograms.items():
+            if any(by_bound.values()) and is_countable(by_bound) and (unit := unit_ms(self._config, by_bound)):
+                by_part[part].append(to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()}))
+        return {part: tuple(map(sum, zip(*rows, strict=True))) for part, rows in by_part.items()}
 
-    def _outcome(self, labels: Mapping[str, str]) -> Outcome:
-        if self._excluded_matchers and match_all(self._excluded_matchers, labels):
-            return Outcome.CUSTOMER_FAULT
-        return Outcome.SERVER_FAULT if match_all(self._bad_matchers, labels) else Outcome.SUCCESS
-
-    def _series(self, observer: Observer, table: str, version: str | None) -> Series:
+    def _series(self, observer: Observer, version: str | None) -> Series:
         return Series(
             vantage=_VANTAGES[self._config.counted_by],
             host=observer.host,
             zone=observer.zone,
             operation=OperationClass.CHECK,
-            table=table,
+            table=self._config.service,
             software_version=version,
         )

@@ -101,8 +101,11 @@ class Clients(Counters):
     def _require_a_counter(cls, value: Any) -> Any:
         if not isinstance(value, dict) or value.get("hosts") is None:
             _require_total_and_bad(value, alternative="; for OpenTelemetry, write {hosts: search.example}")
-        elif others := [key for key in value if key != "hosts" and value[key]]:
-            raise ValueError(f"{others[0]} does not apply to OpenTelemetry's metrics; remove it, or remove hosts")
+            return value
+        for key, given in value.items():
+            is_default = key in cls.model_fields and given == cls.model_fields[key].default
+            if key != "hosts" and given and not is_default:
+                raise ValueError(f"{key} does not apply to OpenTelemetry's metrics; remove it, or remove hosts")
         return value
 
     def _sources(self) -> tuple[object, ...]:

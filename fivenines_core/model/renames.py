@@ -51,7 +51,8 @@ class Renames:
         if not self.current:
             return entry
         readings, excluded = (tuple(map(self._reading, group)) for group in (entry.readings, entry.excluded))
-        return replace(entry, readings=readings, excluded=excluded)
+        by_part = tuple(replace(parts, series=self.series(parts.series)) for parts in entry.by_part)
+        return replace(entry, readings=readings, excluded=excluded, by_part=by_part)
 
     def _reading(self, reading: Reading) -> Reading:
         if (series := self.series(reading.series)) is reading.series:

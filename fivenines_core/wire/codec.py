@@ -8,7 +8,7 @@ interval. Endpoints (with a bearer token in ``Authorization`` if one is configur
   busy.
 * ``GET /v1/feed?after=CURSOR&limit=N&wait=SECONDS`` → JSON list of :class:`~fivenines_core.wire.series.FeedEntry`,
   oldest first. Waits up to ``wait`` seconds for the first one. 410 if ``after`` is older than the retained entries
-  (``{"oldest": cursor}``).
+  (``{"oldest": cursor}``). Only a request with ``BY_PART_HEADER`` gets ``by_part``; others get a reading for each part.
 * ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of
   :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; vantage,
   operation and level are always kept. ``version`` selects the newest version up to N. A sealed version never changes; 0
@@ -31,6 +31,8 @@ from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, Unobs
 
 MAX_BODY_BYTES = 4 * 1024 * 1024
 MAX_READINGS_PER_BATCH = 10_000
+BY_PART_HEADER = "Feed-By-Part"
+"""It is a header because an older collector refuses a parameter that it does not know."""
 
 T = TypeVar("T")
 
@@ -135,8 +137,8 @@ def encode_batch(batch: Batch) -> bytes:
 
 
 def encode_readings(message: Batch | FeedEntry) -> bytes:
-    """Encode a message without ``covered_seconds`` where it is 1, as in every reading of a canary."""
-    return encode(message).replace(b',"covered_seconds":1}', b"}")
+    """Encode a message without the defaults of ``covered_seconds`` and ``by_part``, which no canary uses."""
+    return encode(message).replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 
 
 def _decode(data: bytes, kind: type[T]) -> T:

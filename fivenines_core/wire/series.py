@@ -4,7 +4,7 @@ A series is the set of dimensions that a count belongs to. A reading is one seco
 collector's ordered log of what it received, which the alarm engine reads.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.marks import Timestamp
@@ -66,6 +66,49 @@ class Reading:
     latency: tuple[int, ...] = ()
     failures: tuple[Observation, ...] = ()
     covered_seconds: int = 1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartReadings:
+    """The readings of all parts of one service from one scrape, with what they share stated once.
+
+    ``series.table`` is the service. ``counts`` holds each outcome's counts by part, and ``latency`` each part's
+    buckets. ``has_overflowed`` says that some parts are counted as ``other``, because there are too many.
+    """
+
+    series: Series
+    at: int
+    counts: dict[Outcome, dict[str, int]]
+    latency: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    has_overflowed: bool = False
+    covered_seconds: int = 1
+
+    def readings(self) -> list[Reading]:
+        """Return a reading for each part, whose ``table`` is ``service/part``."""
+        by_part: dict[str, dict[Outcome, int]] = {part: {} for part in self.latency}
+        for outcome, counts in self.counts.items():
+            for part, count in counts.items():
+                by_part.setdefault(part, {})[outcome] = count
+        return [
+            Reading(
+                series=replace(self.series, table=f"{self.series.table}/{part}"),
+                at=self.at,
+                counts=counts,
+                latency=self.latency.get(part, ()),
+                covered_seconds=self.covered_seconds,
+            )
+            for part, counts in by_part.items()
+        ]
+
+    def total(self) -> Reading:
+        """Return one reading for all parts together."""
+        return Reading(
+            series=self.series,
+            at=self.at,
+            counts={outcome: sum(counts.values()) for outcome, counts in self.counts.items()},
+            latency=tuple(map(sum, zip(*self.latency.values(), strict=True))),
+            covered_seconds=self.covered_seconds,
+        )
 
 
 def seconds_covered(since: float, at: float) -> int:
@@ -154,6 +197,8 @@ class FeedEntry:
     exclusion was undone. ``readings`` report what was observed, whether excluded or not.
 
     ``cut_off`` retracts failures of earlier entries. They are counted in ``excluded`` too.
+
+    ``by_part`` holds the scraped counts of one service. They are not repeated in ``readings``.
     """
 
     cursor: int
@@ -168,3 +213,13 @@ class FeedEntry:
     fates: tuple[RequestFate, ...] = ()
     excluded: tuple[Reading, ...] = ()
     cut_off: CutOff | None = None
+    by_part: tuple[PartReadings, ...] = ()
+
+    def expanded(self) -> "FeedEntry":
+        """Return the entry with a reading for each part in place of ``by_part``."""
+        of_parts = [reading for parts in self.by_part for reading in parts.readings()]
+        return replace(self, readings=(*self.readings, *of_parts), by_part=())
+
+    def readings_with_totals(self) -> tuple[Reading, ...]:
+        """Return ``readings`` and the totals of ``by_part``, for those who do not tell parts apart."""
+        return (*self.readings, *(parts.total() for parts in self.by_part))

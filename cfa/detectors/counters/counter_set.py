@@ -187,6 +187,10 @@ class CounterSet:
         """Add ``count`` requests of one kind (good, bad or excluded) to one row, for callers without bulk entries."""
         self._pending_counts(self._advance_to_slot(received_at, at), kind)[row] += count
 
+    def add_rows(self, received_at: float, at: int, rows: Rows, kind: int, counts: Counts) -> None:
+        """Like :meth:`add`, for several different rows."""
+        self._pending_counts(self._advance_to_slot(received_at, at), kind)[rows] += counts
+
     def _pending_counts(self, slot: int, kind: int) -> Counts:
         """Return the per-row array of counts that wait in ``slot`` for one kind: good, bad or excluded."""
         kinds = self._pending.setdefault(slot, [None] * KINDS)

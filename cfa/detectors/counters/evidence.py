@@ -28,6 +28,7 @@ To see this, weight the product by h = 1 after a success and h = H after a failu
 exactly h in both cases. The mean over all alternatives keeps the same bound on false alarms.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from math import log
@@ -186,20 +187,22 @@ class SequentialTest(msgspec.Struct, array_like=True):
         """Add successes, to be applied at the next update."""
         self.pending_successes += good
 
-    def update(self, bad: int, good: int, allowed: float) -> float:
-        """Apply the pending successes, ``bad`` failures and ``good`` successes. Return the logarithm of the score M."""
-        if allowed != self.allowed:
-            self.allowed = allowed
-            self.states = [0.0] * WIDTH
-        factors, level = _factors_of(allowed), np.zeros(1, np.uint16)
-        r, failed = np.array([self.states]), np.array([self.has_last_failed])
-        r, failed = _apply_successes(r, failed, np.array([self.pending_successes]), factors, level)
-        r, failed = _apply_failures(r, failed, np.array([bad]), factors, level)
-        r, failed = _apply_successes(r, failed, np.array([good]), factors, level)
-        self.states = r[0].tolist()
-        self.has_last_failed = bool(failed[0])
-        self.pending_successes = 0
-        return log(max(float(r.mean()), 1e-300))
+
+def update_tests(tests: Sequence[SequentialTest], bad: Sequence[int], good: Sequence[int], allowed: float) -> Floats:
+    """Apply each test's pending successes, then its failures and successes. Return the logarithms of the scores M."""
+    factors = _factors_of(allowed)
+    levels = np.zeros(1, np.uint16)
+    r = np.array([test.states if test.allowed == allowed else [0.0] * WIDTH for test in tests])
+    failed = np.array([test.has_last_failed for test in tests])
+    r, failed = _apply_successes(r, failed, np.array([test.pending_successes for test in tests]), factors, levels)
+    r, failed = _apply_failures(r, failed, np.array(bad), factors, levels)
+    r, failed = _apply_successes(r, failed, np.array(good), factors, levels)
+    for test, states, has_last_failed in zip(tests, r.tolist(), failed.tolist(), strict=True):
+        test.allowed = allowed
+        test.states = states
+        test.has_last_failed = has_last_failed
+        test.pending_successes = 0
+    return np.asarray(np.log(np.maximum(r.mean(axis=1), 1e-300)))
 
 
 @lru_cache(maxsize=1024)

@@ -38,15 +38,17 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
-from cfa.statistics.windows import sum_by_kind
+from cfa.statistics.windows import KIND_OF, sum_by_kind
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import counted_name
+from fivenines_core.model.subject import counted_name, service_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, Series
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
+MAX_PART_SUBJECTS = 100_000
+"""The same for the parts of all services, which must not crowd out tables. Their failures page beyond it too."""
 MASKED_RATIO = 0.05
 """The limit for concluding that retries hide a failure from customers.
 
@@ -115,6 +117,8 @@ class RequestFailureDetector:
         self._trackers: dict[str, AlertTracker] = {"inherited": self.inherited, "incidents": self.alerts}
         """All sets of alerts, by their key in a snapshot."""
         self._triage, self._probed_tables = triage, probed_tables
+        self._inventory = inventory
+        self._part_subjects = 0
         self.dropped_requests = 0
         """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
@@ -128,6 +132,8 @@ class RequestFailureDetector:
         """Count a feed entry from a customer or server."""
         if entry.vantage is Vantage.CANARY:
             return
+        for parts in entry.by_part:
+            self._count_parts(parts, entry.received_at)
         for reading in entry.readings:
             series, (good, bad, excluded) = reading.series, sum_by_kind(reading.counts)
             if series.node is not None or series.table in self._probed_tables:
@@ -147,24 +153,59 @@ class RequestFailureDetector:
 
     def _count(self, reading: Reading, at: float, counts: tuple[int, int, int]) -> None:
         """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
-        series, table_index = reading.series, self.counter_set.table_index
-        vantage = Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER
+        series = reading.series
         table = counted_name(series)
-        if table_index.find_subject(vantage, table) is None and len(table_index.tables) >= MAX_SUBJECTS:
+        subject = self._admit(Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER, table)
+        if subject is None:
             self.dropped_requests += sum(counts)
             return
-        subject, side = table_index.register(VANTAGES.index(vantage), table), SIDES.index(series.operation.side)
         self.counter_set.reserve()
+        row = 2 * subject + SIDES.index(series.operation.side)
         for kind, count in zip((GOOD, BAD, EXCLUDED), counts, strict=True):
             if count:
-                self.counter_set.add(at, reading.at, 2 * subject + side, kind, count)
-        if counts[1]:
-            reports = self._failure_reports.get((table, side))
-            if reports is None or at - reports.at > EPISODE_GAP_SECONDS:
-                reports = self._failure_reports[table, side] = FailureReports()
-            reports.at = at
-            by_host = reports.customers if series.vantage is Vantage.CUSTOMER else reports.trusted
-            by_host[series.host] = by_host.get(series.host, 0) + counts[1]
+                self.counter_set.add(at, reading.at, row, kind, count)
+        if counts[BAD]:
+            self._record_failures(series, table, counts[BAD], at)
+
+    def _count_parts(self, parts: PartReadings, at: float) -> None:
+        """Do the same for all parts of a service at once."""
+        series = parts.series
+        known = self.counter_set.table_index.number_of[VANTAGES.index(series.vantage)]
+        prefix = f"{series.table}/"
+        for outcome, by_part in parts.counts.items():
+            counts = {prefix + part: count for part, count in by_part.items()}
+            for table in [table for table in counts if table not in known]:
+                if self._admit(series.vantage, table) is None:
+                    self.dropped_requests += counts.pop(table)
+            self.counter_set.reserve()
+            rows = 2 * np.fromiter(map(known.get, counts), np.int64) + SIDES.index(series.operation.side)
+            self.counter_set.add_rows(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
+            # This detector has incidents about parts only if an older release has left them open.
+            if outcome.is_bad and self.inherited.open:
+                for table, count in counts.items():
+                    self._record_failures(series, table, count, at)
+
+    def _admit(self, vantage: Vantage, table: str) -> int | None:
+        """Return the subject number of a table or part, or None if it is new and there is no room for it."""
+        table_index = self.counter_set.table_index
+        if (subject := table_index.find_subject(vantage, table)) is not None:
+            return subject
+        if self._inventory.has_traffic_alert(service_of(table)):
+            if self._part_subjects >= MAX_PART_SUBJECTS:
+                return None
+            self._part_subjects += 1
+        elif len(table_index.tables) - self._part_subjects >= MAX_SUBJECTS:
+            return None
+        return table_index.register(VANTAGES.index(vantage), table)
+
+    def _record_failures(self, series: Series, table: str, count: int, at: float) -> None:
+        key = (table, SIDES.index(series.operation.side))
+        reports = self._failure_reports.get(key)
+        if reports is None or at - reports.at > EPISODE_GAP_SECONDS:
+            reports = self._failure_reports[key] = FailureReports()
+        reports.at = at
+        by_host = reports.customers if series.vantage is Vantage.CUSTOMER else reports.trusted
+        by_host[series.host] = by_host.get(series.host, 0) + count
 
     def evaluate(self, at: float) -> list[IncidentEvent]:
         """Evaluate the counts if ten seconds have passed since the last time, and return the incident events."""
@@ -306,6 +347,7 @@ class RequestFailureDetector:
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self.counter_set.load(state["fleet"])
+        self._part_subjects = int(self.counter_set.is_part.sum()) // len(SIDES)
         for key, tracker in self._trackers.items():
             if key in state:  # older releases stored only "incidents"
                 tracker.load(state[key])

@@ -105,6 +105,8 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def ingest(self, entry: FeedEntry) -> None:
         """Count the fast and slow responses in a feed entry's latency histograms."""
+        if any(parts.latency for parts in entry.by_part):
+            entry = entry.expanded()
         for reading in entry.readings:
             limit = self._limit(reading.series.table)
             if limit is not None and reading.latency and self._should_count(reading.series):

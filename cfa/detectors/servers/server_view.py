@@ -78,7 +78,7 @@ class ServersView:
         """Store the target states and request counts from a feed entry of server metrics."""
         for state in entry.targets:
             self.targets[state.target] = state
-        for reading in entry.readings:
+        for reading in entry.readings_with_totals():
             series, counts = reading.series, reading.counts
             bad = sum(n for outcome, n in counts.items() if outcome.is_bad)
             target = series.router or series.node or series.host

@@ -4,6 +4,7 @@ Each service has its own test and its own fault barrier, so nothing about one de
 """
 
 from collections.abc import Callable
+from dataclasses import replace
 from http import HTTPStatus
 from typing import Any
 
@@ -14,19 +15,21 @@ from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.older_releases import without_paged_failures
+from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.places import Dimension
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.statistics.windows import sum_by_kind
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, TargetState
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, TargetState
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 FRESH_SECONDS = 90.0
 """A count that ended longer ago than this is no evidence, so that a past failure pages nobody."""
+OVERFLOW_SECONDS = 120.0
+"""A source that has overflowed says so with each count, until the collector starts anew, as with a new limit."""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
@@ -65,13 +68,21 @@ class TrafficDetector:
         """Take the counts, the states of the scraped targets and our own probes from an entry."""
         for target in entry.targets:
             self._record_scrape(target, at)
+        by_part = list(entry.by_part)
         for reading in entry.readings:
             if reading.series.vantage is Vantage.CANARY:
                 self._record_probes(reading)
-                continue
-            service = service_of(reading.series.table, reading.series.operation)
-            if service and self._inventory.has_traffic_alert(service):
-                self._checks.faults.run(f"service {service}", self._count, service, reading, at)
+            elif service := service_of(reading.series.table, reading.series.operation):
+                by_part.append(_as_single_part(service, reading))
+        for parts in by_part:
+            service = parts.series.table
+            if self._inventory.has_traffic_alert(service):
+                self._checks.faults.run(f"service {service}", self._count, service, parts, at)
+
+    def overflowing_sources(self, service: str, now: float) -> list[TrafficSource]:
+        """Return the sources of a service that have of late counted parts as ``other``, because of ``parts_max``."""
+        traffic = self._state.services.get(service, ServiceTraffic())
+        return [name for name, source in traffic.sources.items() if now - source.overflowed_at < OVERFLOW_SECONDS]
 
     def _record_scrape(self, target: TargetState, at: float) -> None:
         service = owner_of(target.target)
@@ -100,8 +111,8 @@ class TrafficDetector:
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
         traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
 
-    def _count(self, service: str, reading: Reading, at: float) -> None:
-        series = reading.series
+    def _count(self, service: str, parts: PartReadings, at: float) -> None:
+        series = parts.series
         name: TrafficSource = "servers" if series.vantage is Vantage.SERVER else "clients"
         if name == "clients" and series.level is Level.ATTEMPT:
             self._state.with_attempts.add(service)
@@ -109,27 +120,30 @@ class TrafficDetector:
             return
 
         # The reporter's clock may be ahead, so a count from the future ends with the current second.
-        until = float(min(reading.at, int(at)) + 1)
-        covered = (until - reading.covered_seconds, until)
+        until = float(min(parts.at, int(at)) + 1)
+        covered = (until - parts.covered_seconds, until)
         self._checks.recorder.record_traffic(service, *covered)
 
         traffic = self._traffic(service)
-        part = part_of(counted_name(series))
-        good, bad, _excluded = sum_by_kind(reading.counts)
-        if name == "servers" and part in traffic.probes:
-            good, bad = traffic.probes[part].take_off(good, bad, until)
-        if not good and not bad:
+        counts = PartCounts.of(parts, covered)
+        if name == "servers":
+            for part in traffic.probes.keys() & counts.requests.keys():
+                counts.take_off(part, traffic.probes[part])
+        counts.rename(UNSPLIT, WHOLE)
+        total = counts.total()
+        if not total.requests:
             return
         source = traffic.source(name)
-        source.counts.add(covered, good, bad)
+        source.counts.add(covered, total.good, total.bad)
+        if parts.has_overflowed:
+            source.overflowed_at = at
         if at - until <= FRESH_SECONDS:
             places: dict[Dimension, str] = {
-                "part": WHOLE if part == UNSPLIT else part,
                 "zone": series.zone,
                 "version": series.software_version or "",
                 "host": _host_name(series.host, service),
             }
-            source.add(places, good, bad, covered)
+            source.add(places, counts)
 
     # --- Ticks ---
 
@@ -194,6 +208,17 @@ class TrafficDetector:
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
         self._state = msgspec.convert(state, _StoredState)
+
+
+def _as_single_part(service: str, reading: Reading) -> PartReadings:
+    """Give a count that was pushed the form of the scraped ones."""
+    part = part_of(counted_name(reading.series))
+    return PartReadings(
+        series=replace(reading.series, table=service),
+        at=reading.at,
+        counts={outcome: {part: count} for outcome, count in reading.counts.items() if count},
+        covered_seconds=reading.covered_seconds,
+    )
 
 
 def _host_name(target: str, service: str) -> str:

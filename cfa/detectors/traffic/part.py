@@ -1,12 +1,11 @@
-"""Test whether one part fails more often than its objective allows, and find out when that began (pure)."""
+"""Keep the evidence that one part fails more often than its objective allows, and find out when that began (pure)."""
 
 from typing import NamedTuple
 
 import msgspec
-import numpy as np
 
 from cfa.detectors.counters.alert import change_point
-from cfa.detectors.counters.evidence import SequentialTest, log_threshold
+from cfa.detectors.counters.evidence import SequentialTest
 from cfa.detectors.traffic.failure import MISSING_TO_END, QUIET_SECONDS, PartFailure
 from cfa.detectors.traffic.tally import Tally, total
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -14,6 +13,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 ADD_UP_SECONDS = 120.0
 """Failures that are too short to report add up if they are at most this far apart."""
 KEPT_TALLIES = 32
+WAITING_TALLIES = 4
 MIN_FAILURES_FOR_SHARE = 5
 CLEAR_FACTOR = 10
 """A tick has clearly failed at this many times the allowed share."""
@@ -44,24 +44,40 @@ class PartTraffic(msgspec.Struct, array_like=True):
     """The latest tick that began or continued a failure."""
     unreported_seconds: float = 0.0
     """The length of the latest failures, if they were too short to report."""
+    is_waiting: bool = False
+    """True if it is proven to fail, but too many parts have an open failure (:mod:`cfa.detectors.traffic.new_failures`)."""
 
-    def tick(self, limits: Limits, now: float) -> None:
-        """Judge the counts that have arrived."""
+    def tick(self, limits: Limits, now: float) -> bool:
+        """Take in the counts that have arrived, and return whether they have failures that must be tested."""
         tick = self.arriving
-        self.arriving = Tally()
         if not tick.requests:
-            return
+            return False
+        self.arriving = Tally()
         self.requested_at = now
 
-        if self.failure is None:
-            self._remember(tick)
-            if not self._is_significant(tick, limits):
-                return
-            self.failure = self._new_failure(limits.allowed, now)
-        elif not self.failure.add(tick, limits.allowed):
-            return
+        if self.failure is not None:
+            if self.failure.add(tick, limits.allowed):
+                self.failed_at = now
+                self.failure.judge(limits.wait_seconds, limits.allowed)
+            return False
+        if tick.bad:
+            self.history = [*self.history, tick][-KEPT_TALLIES:]
+            return True
+        self._add_successes(tick, limits.allowed)
+        return False
+
+    def open_failure(self, limits: Limits, now: float) -> None:
+        """Begin to follow the failure that the test has proved."""
+        self.failure = self._new_failure(limits.allowed, now)
+        self.is_waiting = False
         self.failed_at = now
         self.failure.judge(limits.wait_seconds, limits.allowed)
+
+    def wait(self, now: float) -> None:
+        """Leave the failure that the test has proved to the whole, until there is room to follow it."""
+        self.is_waiting = True
+        self.failed_at = now
+        del self.history[:-WAITING_TALLIES]
 
     def end_failure(self) -> None:
         """Forget the failure and its evidence, so that only later requests can show another."""
@@ -73,20 +89,20 @@ class PartTraffic(msgspec.Struct, array_like=True):
         self.test = SequentialTest()
         self.failure = None
 
-    def _remember(self, tick: Tally) -> None:
-        if self.history and not self.history[-1].bad and not tick.bad:
+    def _add_successes(self, tick: Tally, allowed: float) -> None:
+        if self.is_waiting:
+            # The evidence is about an outage that has paged. A stray failure must not bring that back.
+            self.is_waiting = False
+            self.test = SequentialTest()
+            self.history = []
+        self.test.add_successes(tick.good)
+        if self.history and not self.history[-1].bad:
             self.history[-1] += tick
         else:
             self.history = [*self.history, tick][-KEPT_TALLIES:]
-
-    def _is_significant(self, tick: Tally, limits: Limits) -> bool:
-        if not tick.bad:
-            self.test.add_successes(tick.good)
-            return False
-        # More requests are more chances for a false alarm, so the threshold rises with their rate.
-        per_second = total(self.history).per_second
-        (threshold,) = log_threshold(np.array([per_second]), 1, limits.false_pages_per_year)
-        return bool(self.test.update(tick.bad, tick.good, limits.allowed) >= threshold)
+        # No failure can have begun before successes that make up for all earlier failures.
+        if len(self.history) > 1 and allowed * self.history[-1].good >= sum(each.bad for each in self.history):
+            del self.history[:-1]
 
     def _new_failure(self, allowed: float, now: float) -> PartFailure:
         first = _first_tick(self.history, allowed)

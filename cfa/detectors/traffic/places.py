@@ -10,6 +10,7 @@ from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.detectors.checks.traffic_report import NEGLIGIBLE, Spread
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.downtime import RecentCounts
+from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -48,14 +49,19 @@ class Places(msgspec.Struct):
     failing_hosts: list[str] = []
     """The hosts that have counted a part of the failures that matters."""
 
-    def add(self, places: Mapping[Dimension, str], count: Tally) -> None:
-        """Add a count."""
-        if count.bad:
-            self.arriving.failing += count
+    def add(self, places: Mapping[Dimension, str], counts: PartCounts) -> None:
+        """Add the counts of one sample. ``places`` has its place in each dimension but the part."""
+        arriving = self.arriving
+        whole = counts.total()
+        _increase(arriving.requests.setdefault("part", {}), counts.requests)
         for dimension, place in places.items():
-            _increase(self.arriving.requests.setdefault(dimension, {}), place, count.requests)
-            if count.bad:
-                _increase(self.arriving.failures.setdefault(dimension, {}), place, count.bad)
+            _increase(arriving.requests.setdefault(dimension, {}), {place: whole.requests})
+        if not whole.bad:
+            return
+        arriving.failing += whole
+        _increase(arriving.failures.setdefault("part", {}), counts.failures)
+        for dimension, place in places.items():
+            _increase(arriving.failures.setdefault(dimension, {}), {place: whole.bad})
 
     def tick(self, failing_since: float | None, now: float) -> None:
         """End a tick. ``failing_since`` is the start of the source's failure, if it has one."""
@@ -159,5 +165,6 @@ class Places(msgspec.Struct):
         return sum(requests[part] for part in parts) >= (1 - NEGLIGIBLE) * requests.total()
 
 
-def _increase(counts: dict[str, int], place: str, count: int) -> None:
-    counts[place] = counts.get(place, 0) + count
+def _increase(counts: dict[str, int], more: Mapping[str, int]) -> None:
+    for place, count in more.items():
+        counts[place] = counts.get(place, 0) + count

@@ -10,15 +10,18 @@ from cfa.detectors.counters.policy import PAUSES_VANISHED, TICK_SECONDS, VANISHE
 from cfa.detectors.traffic.downtime import RecentCounts, TrafficOutage
 from cfa.detectors.traffic.failure import PartFailure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
+from cfa.detectors.traffic.new_failures import open_worst_failures, proven_to_fail
 from cfa.detectors.traffic.part import Limits, PartTraffic
+from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.statistics.objective import jeffreys_interval
-from cfa.statistics.spans import Span, Stretch
+from cfa.statistics.spans import Stretch
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
-MAX_PARTS = 256
+MAX_PARTS = 2 * HIGHEST_PARTS_MAX
 """Further parts count only in the whole. Scraped sources have fewer, so this limits only what is pushed."""
 FORGET_SECONDS = 86_400.0
 RELABEL_SECONDS = 1.5 * TICK_SECONDS
@@ -39,6 +42,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     part_label: str | None = None
     split_at: Timestamp = NEVER
     """The ``part`` setting, which is None if counts are pushed without any setting, and the time of its last change."""
+    overflowed_at: Timestamp = NEVER
+    """The time of the latest count from a collector that has reached ``parts_max``."""
 
     @property
     def failures(self) -> dict[str, PartFailure]:
@@ -68,21 +73,25 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         if now - self.split_at <= RELABEL_SECONDS and WHOLE in self.failures:
             self.parts = {WHOLE: self.parts[WHOLE]}
 
-    def add(self, places: Mapping[Dimension, str], good: int, bad: int, covered: Span) -> None:
-        """Add a count to its part and to the whole."""
-        count = Tally.of_count(good, bad, covered)
-        self.places.add(places, count)
-        self.hosts.record_report(places["host"], count.until)
-        for name in dict.fromkeys((WHOLE, places["part"])):
-            if name not in self.parts and len(self.parts) < MAX_PARTS:
-                self.parts[name] = PartTraffic()
-            if name in self.parts:
-                self.parts[name].arriving += count
+    def add(self, places: Mapping[Dimension, str], counts: PartCounts) -> None:
+        """Add the counts of one sample to their parts and to the whole."""
+        whole = counts.total()
+        self.places.add(places, counts)
+        self.hosts.record_report(places["host"], whole.until)
+        self.parts.setdefault(WHOLE, PartTraffic()).arriving += whole
+        for name, requests in counts.requests.items():
+            part = self.parts.get(name)
+            if part is None and len(self.parts) < MAX_PARTS:
+                part = self.parts[name] = PartTraffic()
+            if part is not None and name != WHOLE:
+                bad = counts.failures.get(name, 0)
+                part.arriving += Tally.of_count(requests - bad, bad, counts.covered)
 
     def tick(self, limits: Limits, now: float) -> None:
         """Judge the counts that have arrived."""
+        if WHOLE in self.parts:
+            self._judge_parts(limits, now)
         for name, part in list(self.parts.items()):
-            part.tick(limits, now)
             if part.failure is None and now - part.requested_at > FORGET_SECONDS:
                 del self.parts[name]
         self.hosts.forget_silent(now)
@@ -91,6 +100,16 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             self.places.follow_hosts(in_service=self.hosts.reported_at)
         else:
             self.places.failing_hosts = []
+
+    def _judge_parts(self, limits: Limits, now: float) -> None:
+        whole = self.parts[WHOLE]
+        arrived = whole.arriving
+        suspects = [part for part in self.parts.values() if part.tick(limits, now)]
+        proven = proven_to_fail(suspects, limits)
+        if any(part is whole for part in proven):
+            whole.open_failure(limits, now)
+        if others := [part for part in proven if part is not whole]:
+            open_worst_failures(others, len(self.failures), arrived, limits, now)
 
     # --- Ends ---
 

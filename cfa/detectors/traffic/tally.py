@@ -13,7 +13,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 _NO_FAILURE: Span = (NEVER, NEVER)
 
 
-class Tally(msgspec.Struct, frozen=True, array_like=True):
+class Tally(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The sum of some counts, which together cover the time from ``since`` to ``until``."""
 
     good: int = 0
@@ -32,15 +32,20 @@ class Tally(msgspec.Struct, frozen=True, array_like=True):
         return cls(good, bad, since, until, failing, failing)
 
     def __add__(self, other: "Tally") -> "Tally":
-        if not self.requests or not other.requests:
-            return self if self.requests else other
+        # This runs for every part of every scrape, so it calls neither ``min`` nor ``max`` nor a property.
+        if not self.good and not self.bad:
+            return other
+        if not other.good and not other.bad:
+            return self
+        has_failed_first = not other.bad or (self.bad and self.first_failing <= other.first_failing)
+        has_failed_last = not other.bad or self.last_failing >= other.last_failing
         return Tally(
             good=self.good + other.good,
             bad=self.bad + other.bad,
             since=min(self.since, other.since),
             until=max(self.until, other.until),
-            first_failing=min((each.first_failing for each in (self, other) if each.bad), default=_NO_FAILURE),
-            last_failing=max(self.last_failing, other.last_failing),
+            first_failing=self.first_failing if has_failed_first else other.first_failing,
+            last_failing=self.last_failing if has_failed_last else other.last_failing,
         )
 
     @property

@@ -28,8 +28,13 @@ class Ledger:
         result = self.server.read(text, self.at)
         if is_written:
             result.commit()
-            for reading in result.readings:
+            for reading in readings_of(result):
                 part = self.counts.setdefault(reading.series.table, {})
                 for outcome, count in reading.counts.items():
                     part[outcome.value] = part.get(outcome.value, 0) + count
         return result
+
+
+def readings_of(result):
+    """Return a reading for each part in a scrape's result."""
+    return [reading for parts in result.by_part for reading in parts.readings()]

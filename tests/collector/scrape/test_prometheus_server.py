@@ -11,7 +11,7 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.prometheus_query import query_url
 from collector.scrape.prometheus_server import PrometheusServer, PrometheusSurvey
 from fivenines_core.wire.latency_limit import buckets_within
-from tests.collector.scrape.service_ledger import TARGET, Ledger
+from tests.collector.scrape.service_ledger import TARGET, Ledger, readings_of
 
 
 def series(samples: dict[float, Any], **labels: str) -> dict[str, Any]:
@@ -38,7 +38,7 @@ def counted(*responses: str) -> dict[str, int]:
     for text in responses:
         ledger.read(text, is_written=False)  # a failed write changes nothing
         ledger.read(text)
-        assert not ledger.read(text).readings
+        assert not readings_of(ledger.read(text))
     return ledger.counts.get("shop/a", {})
 
 
@@ -63,7 +63,7 @@ def test_a_histogram_first_read_after_an_outage_counts_no_history() -> None:
     ledger.read(response(series({85: 100_000, 100: 100_000})))
     later = {400: 100_010, 415: 100_020}
     result = ledger.read(response(series(later), bucket("1", {400: 50_000, 415: 50_010}), bucket("+Inf", later)))
-    assert sum(sum(reading.latency) for reading in result.readings) == 10
+    assert sum(sum(reading.latency) for reading in readings_of(result)) == 10
 
 
 def test_first_failures_count_even_if_they_arrive_before_the_rest_of_their_scrape() -> None:
@@ -127,8 +127,8 @@ def test_a_histogram_waits_for_its_late_buckets() -> None:
     before, after = {85: 5, 100: 5}, {85: 5, 100: 5, 115: 8}
     ledger.read(response(series(before)))
     assert "shop_request_seconds_bucket" in ledger.server.url
-    (early,) = ledger.read(response(series(after), bucket("0.02", before), bucket("+Inf", after))).readings
-    (late,) = ledger.read(response(series(after), bucket("0.02", after), bucket("+Inf", after))).readings
+    (early,) = readings_of(ledger.read(response(series(after), bucket("0.02", before), bucket("+Inf", after))))
+    (late,) = readings_of(ledger.read(response(series(after), bucket("0.02", after), bucket("+Inf", after))))
     assert (early.latency, late.counts, sum(late.latency), late.latency[-1]) == ((), {}, 3, 0)
 
 
@@ -137,8 +137,8 @@ def test_failures_wait_for_the_build_info_of_their_scrape() -> None:
     old = series({100: 1}, __name__="shop_build_info", version="1")
     new = series({115: 1}, __name__="shop_build_info", version="2")
     ledger.read(response(series({100: 50}, code="500"), old))
-    assert not ledger.read(response(series({100: 50, 115: 3}, code="500"), old)).readings
-    (reading,) = ledger.read(response(series({100: 50, 115: 3}, code="500"), old, new)).readings
+    assert not readings_of(ledger.read(response(series({100: 50, 115: 3}, code="500"), old)))
+    (reading,) = readings_of(ledger.read(response(series({100: 50, 115: 3}, code="500"), old, new)))
     assert (reading.series.software_version, sum(reading.counts.values())) == ("2", 3)
 
 
@@ -229,12 +229,12 @@ def test_pods_with_different_bounds_make_no_request_slow() -> None:
         return response(series(samples), *buckets)
 
     ledger.read(pods({85: 5, 100: 5}))
-    (reading,) = ledger.read(pods({85: 5, 100: 5, 115: 45})).readings
+    (reading,) = readings_of(ledger.read(pods({85: 5, 100: 5, 115: 45})))
     assert (sum(reading.latency), sum(reading.latency[buckets_within(500) :])) == (80, 0)
 
     summed = {"0.3": 40, "0.5": 30, "1.2": 40, "2": 30, "+Inf": 70}
     sums = [{"metric": {"route": "/a", "code": "200", "le": le}, "value": [130, str(n)]} for le, n in summed.items()]
-    assert not ledger.server.durations.read(response(*sums), 130).readings
+    assert not readings_of(ledger.server.durations.read(response(*sums), 130))
 
 
 def test_a_histogram_without_classic_buckets_is_reported_while_requests_count() -> None:
@@ -250,7 +250,7 @@ def test_counts_are_dated_by_their_samples() -> None:
     ledger = through_prometheus()
     ledger.read(response(series({950: 10})))
     result = ledger.read(response(series({950: 10, 965: 12, 995: 15}), series({995: 4}, code="500")))
-    assert [(each.at, each.covered_seconds, each.counts) for each in result.readings] == [
+    assert [(each.at, each.covered_seconds, each.counts) for each in readings_of(result)] == [
         (965, 15, {"success": 2}),
         (995, 30, {"success": 3, "server_fault": 4}),
     ]
@@ -260,7 +260,7 @@ def test_counts_are_dated_by_their_samples() -> None:
 def test_a_wrong_clock_of_prometheus_does_not_misdate_failures(clock: int) -> None:
     ledger = through_prometheus()
     ledger.read(response(series({clock: 1}, code="500")))
-    (reading,) = ledger.read(response(series({clock: 1, clock + 15: 9}, code="500"))).readings
+    (reading,) = readings_of(ledger.read(response(series({clock: 1, clock + 15: 9}, code="500"))))
     assert (reading.at, reading.covered_seconds) == (ledger.at, 15)
 
 
@@ -269,12 +269,12 @@ def test_servers_get_the_zone_in_their_labels() -> None:
     ledger.read(response(series({980: 1})))
     samples = {980: 1, 995: 2}
     result = ledger.read(response(series(samples), series(samples, instance="b:1", zone="az2")))
-    assert [each.series.zone for each in result.readings] == [TARGET.zone, "az2"]
+    assert [each.series.zone for each in readings_of(result)] == [TARGET.zone, "az2"]
 
 
 def test_clients_are_told_apart_by_instance_and_beyond_the_limit_by_job() -> None:
     ledger = through_prometheus(counted_by="clients")
     ledger.read(response(series({980: 1})))
     result = ledger.read(response(*(series({980: 1, 995: 2}, job="web", instance=str(n)) for n in range(25))))
-    by_client = {each.series.host: each.counts["success"] for each in result.readings}
+    by_client = {each.series.host: each.counts["success"] for each in readings_of(result)}
     assert by_client == {f"web/{n}": 1 for n in range(20)} | {"web": 5}

@@ -15,6 +15,7 @@ from collector.scrape import prometheus_server
 from collector.scrape.parts import ServiceComponents
 from fivenines.commands.checking.check_counters import check_counters
 from tests.collector.receivers import real
+from tests.collector.scrape.service_ledger import readings_of
 from tests.collector.stored_samples import StoredSeries, scrape_at, store
 
 PODS = {
@@ -70,7 +71,7 @@ async def test_summed_durations_are_exact_across_restarts_and_changing_pods(
             for source in (server, server.durations):
                 result = await scrape_at(source, session, at)
                 assert not result.problem
-                for reading in result.readings:
+                for reading in readings_of(result):
                     version = reading.series.software_version or ""
                     failed[version] += reading.counts.get("server_fault", 0)
                     timed[version] += sum(reading.latency)

@@ -18,7 +18,7 @@ from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import running
 from tests.collector.scrape.counter_support import sums, watched
 from tests.collector.scrape.replica_servers import START, Replica, application, haproxy, serving, until
-from tests.collector.scrape.service_ledger import TARGET
+from tests.collector.scrape.service_ledger import TARGET, readings_of
 
 
 class Balancer:
@@ -44,7 +44,7 @@ class Balancer:
                 result = result.confirm([replica.page() for replica in islice(self.turns, BURST_PAGES - 1)])
             result.commit()
             self.problem = result.problem
-            for reading in result.readings:
+            for reading in readings_of(result):
                 self.counted.update({outcome.value: count for outcome, count in reading.counts.items()})
             for replica in self.replicas:
                 replica.counts.update({200: 10, 500: 1})

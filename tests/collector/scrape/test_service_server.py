@@ -2,9 +2,9 @@
 
 import pytest
 
-from collector.scrape.parts import PARTS_MAX
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
-from tests.collector.scrape.service_ledger import Ledger
+from fivenines_core.wire.traffic import DEFAULT_PARTS_MAX
+from tests.collector.scrape.service_ledger import Ledger, readings_of
 
 
 def page(counts: dict[tuple[str, int], float], started: float | None = 900.0) -> str:
@@ -29,7 +29,7 @@ def test_growth_is_counted_by_part_with_failures_separate() -> None:
 def test_readings_name_server_and_zone() -> None:
     ledger = Ledger(part=None)
     ledger.read(page({("/", 200): 1}))
-    (reading,) = ledger.read(page({("/", 200): 2})).readings
+    (reading,) = readings_of(ledger.read(page({("/", 200): 2})))
     series = reading.series
     assert (series.vantage, series.host, series.zone, series.table, series.operation) == (
         "server", "shop/10.0.1.5:9090", "az1", "shop/requests", "check",
@@ -128,8 +128,8 @@ def test_parts_beyond_the_limit_are_counted_together_and_reported() -> None:
     """Routes with ids in them; requests without a route are there, too."""
     ledger = Ledger()
     ledger.read(page({}))
-    ledger.read(page({(f"/orders/{number}", 200): 1 for number in range(PARTS_MAX + 50)} | {("", 500): 2}))
-    assert len(ledger.counts) == PARTS_MAX + 1
+    ledger.read(page({(f"/orders/{number}", 200): 1 for number in range(DEFAULT_PARTS_MAX + 50)} | {("", 500): 2}))
+    assert len(ledger.counts) == DEFAULT_PARTS_MAX + 1
     assert ledger.counts["shop/other"] == {"success": 50, "server_fault": 2}
     assert ledger.parts.overflowed == 50
 
@@ -149,7 +149,9 @@ def test_durations_of_successes_are_in_the_ledgers_buckets(name: str, unit: floa
     """A bucket that covers several of the ledger's counts for the fastest; failures are left out."""
     ledger = Ledger(duration=name)
     ledger.read(page({("/a", 200): 4}) + durations(name, unit, c200=1))
-    (reading,) = ledger.read(page({("/a", 200): 12, ("/a", 500): 4}) + durations(name, unit, c200=3, c500=1)).readings
+    (reading,) = readings_of(
+        ledger.read(page({("/a", 200): 12, ("/a", 500): 4}) + durations(name, unit, c200=3, c500=1))
+    )
     assert {bound: count for bound, count in zip((*LATENCY_BOUNDS_MS, "more"), reading.latency, strict=True) if count} == {
         1: 2, 200: 2, 500: 2, 1000: 2,
     }  # fmt: skip

@@ -101,7 +101,7 @@ def test_scraped_servers_and_their_routes_are_named_without_tokens():
     names = {target.name for target in counters.targets}
     assert len(names) == 2
     assert all(name.startswith("api/a.example/***/metrics") for name in names)
-    assert ServiceComponents(counters).table({"path": f"/v3/{KEY}"}) == "api/v3/***"
+    assert ServiceComponents(counters).meaning_of(f'{{path="/v3/{KEY}"}}').part == "v3/***"
 
 
 @pytest.mark.parametrize(

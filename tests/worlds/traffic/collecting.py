@@ -56,7 +56,7 @@ class Ledger:
             return Totals.empty(kind)
         sums = defaultdict(Counter)
         for entry in entries:
-            for reading in entry.readings:
+            for reading in entry.expanded().readings:
                 sums[reading.series, interval_of(reading.at)].update(reading.counts)
         rows = [
             IntervalRow(series=self._renames.series(series), start=interval, version=0, counts=counts)

@@ -1,9 +1,12 @@
 """The end of a general failure does not wait for a small tenant that chance has hit harder."""
 
+from collections import Counter
+
 import numpy as np
 import pytest
 
 from cfa.detectors.traffic.part import Limits
+from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.source import SourceTraffic
 
 PER_SECOND = {"acme": 60, "birch": 35, "cedar": 4, "elm": 1}
@@ -20,7 +23,8 @@ def failing_parts_after(seed: int, share: float, elm_afterwards: float) -> set[s
             if tenant == "elm" and second >= 142:
                 failing = elm_afterwards
             bad = int(random.binomial(2 * rate, failing))
-            source.add({"part": tenant, "host": "web"}, 2 * rate - bad, bad, (second - 2.0, float(second)))
+            counts = PartCounts(Counter({tenant: 2 * rate}), +Counter({tenant: bad}), (second - 2.0, float(second)))
+            source.add({"host": "web"}, counts)
         if second % 10 == 0:
             source.tick(LIMITS, second)
             for part in source.end_reasons(LIMITS.allowed, second):

@@ -1,0 +1,127 @@
+"""Services with more tenants than can each have an open failure."""
+
+import numpy as np
+import pytest
+
+from cfa.detectors.counters.request_failures import MAX_SUBJECTS
+from cfa.detectors.traffic import new_failures
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
+from tests.cfa.detectors.traffic.story import ROLES, TrafficStory
+from tests.cfa.world import START
+
+
+class ManyTenants(TrafficStory):
+    """Both sources are scraped every ten seconds. Each tenant makes about one request a second."""
+
+    def __init__(self, count: int, seed: int = 0) -> None:
+        super().__init__()
+        self.tenants = [f"t{number}" for number in range(count)]
+        self.has_overflowed = False
+        self._random = np.random.default_rng(seed)
+
+    def serve(self, seconds: int, share: float = 0.0, last: float | None = None) -> None:
+        """Let ``share`` of all requests fail, and ``last`` of the last tenant's."""
+        shares = np.full(len(self.tenants), share)
+        if last is not None:
+            shares[-1] = last
+        for _ in range(seconds // 10):
+            self.run(9, lambda _: False)
+            requests = self._random.poisson(10, len(shares))
+            bad = self._random.binomial(requests, shares)
+            counts = {Outcome.SUCCESS: self._by_tenant(requests - bad), Outcome.SERVER_FAULT: self._by_tenant(bad)}
+            for _, vantage in ROLES.values():
+                parts = PartReadings(
+                    series=Series(vantage=vantage, host="web", zone="az1", operation=OperationClass.CHECK, table="api"),
+                    at=int(START) + self.second,
+                    counts=counts,
+                    has_overflowed=self.has_overflowed,
+                    covered_seconds=10,
+                )
+                self.receive(vantage=vantage, by_part=(parts,))
+            self.run(1, lambda _: False)
+
+    def receive(self, **fields) -> None:
+        """Pass an entry to the engine."""
+        entry = FeedEntry(cursor=0, received_at=START + self.second + 0.4, host="collector", zone="", **fields)
+        self._plan(self.evaluator.step(entry))
+
+    def _by_tenant(self, counts) -> dict[str, int]:
+        return {tenant: count for tenant, count in zip(self.tenants, counts.tolist(), strict=True) if count}
+
+    @property
+    def servers(self):
+        """What the engine knows of the servers' counts."""
+        return self.evaluator.traffic.state().services["api"].sources["servers"]
+
+    def pages_and_all_clears(self) -> list[str]:
+        """Return the kinds of the messages, without the updates."""
+        return [kind for kind, _ in self.messages("log") if kind in ("trigger", "resolve")]
+
+
+@pytest.fixture
+def story(monkeypatch):
+    monkeypatch.setattr(new_failures, "MAX_FAILURES", 8)
+    story = ManyTenants(100)
+    story.serve(30)
+    return story
+
+
+@pytest.mark.slow
+def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
+    story = ManyTenants(10_000)
+    story.serve(20)
+    story.serve(50, last=1.0)
+    assert len(story.pages()) == 1
+    assert story.sent[-1].incident.scope == {"table": "api/t9999"}
+
+    series = Series(vantage=Vantage.SERVER, host="r1", zone="az1", operation=OperationClass.WRITE, table="orders")
+    reading = Reading(series=series, at=int(START) + story.second, counts={Outcome.SUCCESS: 1})
+    story.receive(vantage=Vantage.SERVER, readings=(reading,))
+    counters = story.evaluator.require_counters()
+    assert len(counters.counter_set.table_index.tables) == 20_001 > MAX_SUBJECTS
+    assert counters.dropped_requests == 0
+
+
+@pytest.mark.parametrize("share", [1.0, 0.3, 0.05])
+def test_an_outage_of_all_is_one_page_and_stray_failures_do_not_bring_it_back(story, share):
+    story.serve(120, share)
+    assert len(story.servers.failures) <= 2 * new_failures.MAX_FAILURES
+    story.serve(10, share / 2)
+    story.serve(120)
+    story.serve(10, last=0.15)
+    story.serve(60)
+    assert story.pages_and_all_clears() == ["trigger", "resolve"]
+    assert story.downtime() == pytest.approx(125 * share, rel=0.1)
+
+
+@pytest.mark.parametrize("afterwards", [1.0, 0.3])
+def test_there_is_no_all_clear_while_a_tenant_that_had_no_room_still_fails(story, afterwards):
+    story.serve(60, 1.0, last=0.7)
+    assert "t99" not in story.servers.failures
+    story.serve(10, 0.5, last=0.5)
+    story.serve(180, last=afterwards)
+    assert story.pages_and_all_clears() == ["trigger"]
+    assert story.sent[-1].incident.state == "open"
+    assert "t99" in story.servers.failures
+
+
+def test_a_tenant_that_goes_down_during_an_acknowledged_general_failure_pages(story):
+    story.serve(300, 0.05, last=0.0)
+    assert len(story.servers.failures) >= new_failures.MAX_FAILURES
+    story.acknowledge()
+    story.serve(90, 0.05, last=1.0)
+    assert len(story.pages()) == 2
+
+
+def test_a_service_says_that_parts_overflow_until_the_limit_is_raised(story):
+    def overflowing():
+        return story.evaluator.traffic.overflowing_sources("api", START + story.second)
+
+    assert overflowing() == []
+    story.has_overflowed = True
+    story.serve(10)
+    assert overflowing() == ["servers", "clients"]
+    story.has_overflowed = False
+    story.serve(130)
+    assert overflowing() == []
