@@ -20,6 +20,7 @@ from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.service_routes import ServicesApi
 from cfa.engine.engine import Engine
 from cfa.services import history
+from cfa.services.source_views import source_lines
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_history import Graph, History, LocationCounts
@@ -68,15 +69,15 @@ class HistoryApi:
         if self._request_limit.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
         async with self._request_limit, self._locks[starts.step]:
-            with_latency = range_name != "90d"
+            in_detail = range_name != "90d"  # its daily bars need neither latencies nor sources
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
-            cached = self._cache.get((starts, with_latency)) or _CachedGraphs(starts)
+            cached = self._cache.get((starts, in_detail)) or _CachedGraphs(starts)
             if new := set(names) - cached.graphs.keys():
-                await self._load_graphs(cached, new, with_latency=with_latency)
+                await self._load_graphs(cached, new, in_detail=in_detail)
             for name in set(names if by_location else ()) - cached.locations.keys():
                 cached.locations[name] = await self._read_locations(cached, name)
             cached.at = cached.at or time.monotonic()
-            self._cache[starts, with_latency] = cached
+            self._cache[starts, in_detail] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         graphs = {name: cached.graphs[name] for name in names}
@@ -108,31 +109,36 @@ class HistoryApi:
             raise web.HTTPBadRequest(text=f"start is in the past, and 0 to {days} days before end")
         return None, history.steps_between(start, end, now, is_probed=all(map(catalogue.scopes_of, names)))
 
-    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, with_latency: bool) -> None:
+    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""
         catalogue, starts = self._services.catalogue, cached.starts
         is_fine = starts.step in history.FINE_STEPS
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         points, incidents = defaultdict(list), defaultdict(list)
-        for kind in (*(() if is_fine else ("tables",)), *(("latency",) if with_latency else ())):
-            for point in await self._read_ledgers(kind, queried, starts, cached.missing):
-                points[kind, queried[point.service]].append(point)
+        if not is_fine:
+            kinds = ("tables", "latency") if in_detail else ("tables",)
+            for kind in kinds:
+                for point in await self._read_ledgers(kind, queried, starts, cached.missing):
+                    points[kind, queried[point.service]].append(point)
         for incident in await self._services.incidents(starts.start, lambda incident: incident.evidence.failures > 0):
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         await self._services.uptime.refresh()
         book = self._services.uptime.book()
+        evaluator = self._engine.evaluator
         for name in names:
             slow_ms = slow.limit_ms if (slow := self._engine.config.objectives.slow.get(name)) else None
             if is_fine:
-                counts = self._engine.evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
-                graph = history.build_fine_graph(starts, counts, points["latency", name], slow_ms)
+                counts = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
+                latencies = evaluator.statistics.matrix.recent_latency.histograms(catalogue.endpoints_of(name), starts)
+                graph = history.build_fine_graph(starts, counts, latencies, slow_ms)
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
             if self._has_uptime(name):
                 graph = history.with_uptime(graph, book.timeline(name), starts)
             cached.graphs[name] = replace(
                 graph,
+                sources=source_lines(evaluator, book, name, starts) if in_detail else {},
                 interval_seconds=self._engine.config.services.get(name),
                 incidents=history.incident_spans(incidents[name], name, starts),
             )

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from cfa.api.parameters import parse_choice, parse_page, parse_time, team_services
 from cfa.config.policy import BLIND_SECONDS
@@ -22,6 +23,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
+from cfa.services.source_views import source_figures
 from cfa.services.state_rule import STATES
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
@@ -132,9 +134,9 @@ class ServicesApi:
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
         limit = parse_page(request).stop if request.query.get("limit") else None
-        return json_response(
-            service_detail(self._engine.evaluator, self.catalogue, board, matches[0], limit, blips=blips)
-        )
+        evaluator = self._engine.evaluator
+        detail = service_detail(evaluator, self.catalogue, board, matches[0], limit, blips=blips)
+        return json_response(replace(detail, sources=source_figures(evaluator, board.book, name)))
 
     async def blip_counts(self) -> Counter[str]:
         """Return the number of blips of the last 30 days by service."""

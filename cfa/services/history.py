@@ -90,33 +90,18 @@ def build_graph(
     )
 
 
-def build_fine_graph(starts: range, counts: Counts, latencies: Sequence[Point], slow_ms: float | None = None) -> Graph:
-    """Return a graph whose steps are shorter than the ledger's, from the probe ``counts[step]`` of the last hour.
-
-    Only the ledger has latencies, so a step with successes gets those of the five minutes that it lies in.
-    """
+def build_fine_graph(starts: range, counts: Counts, histograms: Counts, slow_ms: float | None = None) -> Graph:
+    """Return a graph whose steps are shorter than the ledger's, from each step's probe counts and latencies."""
     outcomes = []
     for start, good_and_bad in zip(starts, counts[:, GOOD_AND_BAD].tolist(), strict=True):
         if any(good_and_bad):
             outcomes.append(Point(service="", source=CANARIES, start=start, counts=good_and_bad))
     graph = build_graph(starts, outcomes, latencies=())
-
-    intervals = ledger_starts(starts)
-    histograms = _sum_by_step(intervals, latencies, CANARIES, BUCKETS)
-
-    def latency_by_step(fraction: float) -> list[float | None]:
-        by_interval = _quantiles(histograms, fraction, slow_ms)
-        by_step = []
-        for start, good in zip(starts, graph.good, strict=True):
-            interval_index = (start - intervals.start) // intervals.step
-            by_step.append(by_interval[interval_index] if good else None)
-        return by_step
-
-    return replace(graph, p50_ms=latency_by_step(0.5), p99_ms=latency_by_step(0.99))
+    return replace(graph, p50_ms=_quantiles(histograms, 0.5, slow_ms), p99_ms=_quantiles(histograms, 0.99, slow_ms))
 
 
-def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
-    """Add the uptime and downtime per step; None for unwatched steps."""
+def uptime_by_step(timeline: Timeline, starts: range) -> list[Uptime]:
+    """Return the figures of each step. They are empty for a step of which nothing is known."""
     watched_from = min((start for start, _ in timeline.watched), default=starts.stop)
     awaits_counts_from = timeline.awaits_counts_from()
     steps = []
@@ -127,6 +112,12 @@ def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
         # Counts lag behind the checks, which must not look like a recovery.
         is_unknown = start >= awaits_counts_from and not step.downtime_seconds
         steps.append(Uptime() if is_unknown else step)
+    return steps
+
+
+def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
+    """Add the uptime and downtime per step; None for unwatched steps."""
+    steps = uptime_by_step(timeline, starts)
     return replace(
         graph,
         uptime=[step.uptime for step in steps],

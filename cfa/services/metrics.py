@@ -6,12 +6,14 @@ the attempts made so far. A *blip* is an outage that ended too soon to page.
 """
 
 from collections.abc import Iterator, Mapping
+from math import ceil
 
 from prometheus_client.core import Metric
 
 from cfa.services.board import ServiceBoard
+from cfa.services.sources import sources_of
 from cfa.services.state_rule import STATES
-from cfa.services.window_counts import windows_view
+from cfa.services.window_counts import SHOWN_WINDOWS, WINDOW_SECONDS, windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
 from fivenines_core.wire.api_services import Service
 
@@ -53,6 +55,7 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
         services = list(rows.values())
         yield from _state_metrics(services)
         yield from _uptime_metrics(board, {number: row for number, row in rows.items() if row.has_uptime})
+        yield _source_metric(board, services)
         yield from _job_metrics(services)
         yield from _paging_metrics(services, blips)
         yield from _count_metrics(board, rows)
@@ -75,6 +78,17 @@ def _uptime_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterato
     yield gauge("cfa_service_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, "service")
     estimated = {row.name: 1 for row in rows.values() if row.uptime_estimated}
     yield gauge("cfa_service_uptime_estimated", "Present if a part of the 30 days is estimated", estimated, "service")
+
+
+def _source_metric(board: ServiceBoard, services: list[Service]) -> Metric:
+    end = ceil(board.at)
+    ratios = {}
+    for row in services:
+        for source in sources_of(board.book, row.name):
+            for window, index in SHOWN_WINDOWS.items():
+                ratios[row.name, source.name, window] = source.between(end - WINDOW_SECONDS[index], end).uptime
+    labels = ("service", "source", "window")
+    return gauge("cfa_service_source_uptime_ratio", "Uptime by checks, servers or clients alone", ratios, *labels)
 
 
 def _job_metrics(services: list[Service]) -> Iterator[Metric]:

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from cfa.statistics.objective import availability, cell_verdict
 from cfa.statistics.packing import pack, unpack
+from cfa.statistics.recent_latency import RecentLatency
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SECONDS = 60
@@ -54,6 +55,7 @@ class StatusMatrix:
         self._index: dict[Cell, int] = {}
         self._second: int | None = None
         self._rows_by_second: dict[int, array[int]] = {}
+        self.recent_latency = RecentLatency()
 
     def advance(self, at: float) -> None:
         """Advance to ``at`` and drop the results from before the last minute; an earlier time is ignored."""
@@ -69,6 +71,7 @@ class StatusMatrix:
         if self._second is not None:
             self._second -= seconds
         self._rows_by_second = {second - seconds: rows for second, rows in self._rows_by_second.items()}
+        self.recent_latency = RecentLatency()
         self.last_at = [None if at is None else at - seconds for at in self.last_at]
         self._zone_activity = {
             zone: (last - seconds, since - seconds) for zone, (last, since) in self._zone_activity.items()
@@ -87,11 +90,14 @@ class StatusMatrix:
         """Add (good, bad, excluded, unobserved) counts for the second ``at``, unless it is more than a minute old."""
         if self._second is None or int(at) <= self._second - SECONDS:
             return
-        rows = self._rows_by_second.setdefault(min(int(at), self._second), array("q"))
-        rows.extend((cell, *counts, *(latency if len(latency) == BUCKETS else _NO_LATENCY)))
+        zone, endpoint, _operation, _connection = self.cells[cell]
+        second = min(int(at), self._second)
+        histogram = latency if len(latency) == BUCKETS else _NO_LATENCY
+        self._rows_by_second.setdefault(second, array("q")).extend((cell, *counts, *histogram))
+        self.recent_latency.add(endpoint, second, histogram)
         if any(counts[:UNOBSERVED]):
             self.last_at[cell] = max(at, self.last_at[cell] or at)
-            self._record_zone_activity(self.cells[cell][0], at)
+            self._record_zone_activity(zone, at)
 
     def _record_zone_activity(self, zone: str, at: float) -> None:
         last, since = self._zone_activity.get(zone, (at, at))

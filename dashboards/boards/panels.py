@@ -25,10 +25,10 @@ BRIDGED_GAP_MS = 90_000
 RATE_STEP = "30s"
 """Grafana makes ``$__rate_interval`` at least four such steps, so it holds two samples at one scrape a minute."""
 _SERIES_COLORS = {
-    "blue": "success|accepted|canaries|availability|p50|5m|store|resolve|entries",
+    "blue": "success|accepted|canaries|checks|availability|p50|5m|store|resolve|entries",
     "red": "server_fault|page|failed",
     "orange": "timeout|servers|ticket|1h",
-    "purple": "unreachable|customers|p99|6h",
+    "purple": "unreachable|customers|clients|p99|6h",
     "yellow": "wrong_answer|refused",
     GRAY: "customer_fault|throttled|duplicate|watch|objective",
 }

@@ -6,6 +6,7 @@ from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
 from dashboards.boards.services import recent_successes, service_stats
+from fivenines_core.model.formatting import WHAT_IT_SEES
 
 _STATS = service_stats(q.SERVICE)
 _DESCRIPTIONS = {
@@ -26,6 +27,13 @@ _DAY_UPTIME, _DAY_REQUESTS = (
     for metric in ("cfa_service_uptime_ratio", "cfa_service_availability_ratio")
 )
 _IN_TIME = f"min(last_over_time({q.select('cfa_service_uptime_verdict', q.SERVICE)}[2d] @ end()))"
+_SOURCE_METRIC = "cfa_service_source_uptime_ratio"
+
+
+def _uptime_by(source: str, window: str) -> str:
+    matchers = (q.SERVICE, f'source="{source}"', f'window="{window}"')
+    return f"min({q.engine(_SOURCE_METRIC, *matchers)})"
+
 
 BOARD = board(
     "service", "Service", "One service against its objective, and where it fails.",
@@ -37,6 +45,20 @@ BOARD = board(
             "Latency", "Good answers to canaries, estimated from histogram buckets.",
             p.SECONDS, {"p50": q.service_latency(_DURATIONS, 0.5), "p99": q.service_latency(_DURATIONS, 0.99)},
         ),
+    ],
+    "Checks, servers and clients",
+    [
+        p.single_stat(
+            source.capitalize(), f"Uptime over 30 days by this source alone: {sees}. Only for a service with real traffic.",
+            p.AVAILABILITY, _uptime_by(source, "30d"),
+        )
+        for source, sees in WHAT_IT_SEES.items()
+    ],
+    [
+        p.graph(
+            "Uptime by source", "Rolling five minutes. If only the clients' line falls, look between them and the servers.",
+            p.AVAILABILITY, {source: _uptime_by(source, "5m") for source in WHAT_IT_SEES},
+        ).no_value("Only for a service with real traffic"),
     ],
     "Where it fails",
     [

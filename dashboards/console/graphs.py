@@ -7,15 +7,14 @@ Lines are broken where there is no data. A mood is the name of a colour: ``healt
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import chain, groupby
 
 from msgspec.structs import replace
 
 from dashboards.console import wording
+from fivenines_core.model.step_graph import axis_floor, step_path, y_of
 from fivenines_core.wire.api_history import Series
 
-FLOORS = (0.9999, 0.999, 0.995, 0.99, 0.95, 0.9, 0.5, 0.0)
-"""The possible lower ends of the availability axis."""
 BAND_WIDTH_MIN = 0.8
 """The minimum width of a band, so that an incident of a few seconds stays visible in a month's graph."""
 DAY_BARS_MIN = 14
@@ -64,7 +63,8 @@ def fit(series: Series) -> Series:
 def _take(series: Series, first: int, end: int) -> Series:
     names = ("good", "bad", "uptime", "downtime_seconds", "p50_ms", "p99_ms")
     columns = {name: values[first:end] for name in names if (values := getattr(series, name))}
-    return replace(series, start=series.start + first * series.step, **columns)
+    sources = {name: values[first:end] for name, values in series.sources.items()}
+    return replace(series, start=series.start + first * series.step, sources=sources, **columns)
 
 
 def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
@@ -83,22 +83,26 @@ def _ratios(series: Series) -> list[float | None]:
     return _hold(series, [good / (good + bad) if good + bad else None for good, bad in _counts(series)])
 
 
-def availability(series: Series, objective: float | None) -> Graph:
-    """Build the graph of uptime, or else of the fraction of good attempts."""
+def has_several_sources(series: Series) -> bool:
+    """Return whether there are lines of checks, servers and clients to compare."""
+    return series.has_uptime and len(series.sources) > 1
+
+
+def availability(series: Series, objective: float | None, *, by_source: bool = False) -> Graph:
+    """Build the graph of uptime, as one line or ``by_source``, or else of the fraction of good attempts."""
     ratios = _ratios(series)
     lowest = min((ratio for ratio in ratios if ratio is not None), default=None)
-    floor = next(
-        (candidate for candidate in FLOORS if candidate < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0
-    )
+    lines = series.sources if by_source else {"availability": ratios}
+    floor = axis_floor([objective, *chain.from_iterable(lines.values())])
     summary = "no data" if lowest is None else f"lowest {wording.percent_short(lowest)}"
     if series.has_uptime:
         summary = wording.downtime(
             sum(filter(None, series.downtime_seconds or ())), is_estimate=series.uptime_estimated
         )
     return Graph(
-        lines={"availability": _svg_path(ratios, floor, 1.0)},
+        lines={name: step_path(values, floor, 1.0) for name, values in lines.items()},
         bands=_bands(series),
-        limit=None if objective is None else _height(objective, floor, 1.0),
+        limit=None if objective is None else y_of(objective, floor, 1.0),
         axis=[wording.objective(round(value, 6)) for value in (1.0, (1 + floor) / 2, floor)],
         summary=summary,
     )
@@ -112,11 +116,11 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     top = next(factor * decade for factor in (1.2, 2, 3, 4, 6, 8, 12) if factor * decade > needed)
     return Graph(
         lines={
-            name: _svg_path(_hold(series, values), 0.0, top)
+            name: step_path(_hold(series, values), 0.0, top)
             for name, values in (("p50", series.p50_ms), ("p99", series.p99_ms))
         },
         bands=_bands(series),
-        limit=None if slow_ms is None else _height(slow_ms, 0.0, top),
+        limit=None if slow_ms is None else y_of(slow_ms, 0.0, top),
         axis=[wording.milliseconds(top), wording.milliseconds(top / 2), "0"],
         summary="no data" if highest is None else f"p99 up to {wording.milliseconds(highest)}",
     )
@@ -148,7 +152,8 @@ def readings(series: Series, zone: str) -> Iterator[str]:
     for index, (text, p50, p99) in enumerate(zip(_step_texts(series), series.p50_ms, series.p99_ms, strict=False)):
         times = "" if p99 is None else f", p50 {wording.milliseconds(p50)}, p99 {wording.milliseconds(p99)}"
         at = series.start + index * series.step
-        yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{times}"
+        sources = "".join(f", {name} {wording.percent(values[index])}" for name, values in series.sources.items())
+        yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{sources}{times}"
 
 
 def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
@@ -184,11 +189,6 @@ def _counts(series: Series) -> list[tuple[int, int]]:
     return [(good or 0, bad or 0) for good, bad in zip(series.good, series.bad, strict=False)]
 
 
-def _height(value: float, low: float, high: float) -> float:
-    """Return the y coordinate of a value: 0 for ``high`` at the top, and 100 for ``low`` at the bottom."""
-    return round(100 * (high - value) / (high - low), 1)
-
-
 def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[float]]]:
     """Yield the left edge, width and values of each stretch with or without data."""
     x = 0.0
@@ -197,18 +197,6 @@ def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[f
         width = 100 * len(run) / len(values)
         yield x, width, [value for value in run if value is not None]
         x += width
-
-
-def _svg_path(values: Sequence[float | None], low: float, high: float) -> str:
-    """Return a path through the middle of each interval, extended to a stretch's edges so that a lone point shows."""
-    path = ""
-    for x, width, run in _runs(values):
-        if run:
-            points = (
-                f"{x + (i + 0.5) * width / len(run):.1f},{_height(value, low, high):g}" for i, value in enumerate(run)
-            )
-            path += f"M{x:.1f},{_height(run[0], low, high):g} {' '.join(points)}H{x + width:.1f}"
-    return path
 
 
 def _bands(series: Series) -> list[Band]:

@@ -56,8 +56,13 @@ def is_stale(monitoring: Monitoring) -> bool:
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
 
 
-def headline(response: Services, problem: str | None, fleet_warnings: Sequence[str] = ()) -> Headline:
-    """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
+def headline(
+    response: Services, problem: str | None, fleet_warnings: Sequence[str] = (), caveats: Sequence[str] = ()
+) -> Headline:
+    """Return the headline for the worst known problem.
+
+    ``problem`` explains why the engine's response is missing. ``caveats`` are about the services shown in detail.
+    """
     zone = response.time_zone
     if problem:
         age_note = f" The figures below are from {wording.minute(response.at, zone)}." if response.services else ""
@@ -86,6 +91,8 @@ def headline(response: Services, problem: str | None, fleet_warnings: Sequence[s
         return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := [*problems(response.monitoring), *fleet_warnings]:
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
+    if caveats:
+        return Headline("warn", "No open incident", caveats[0])
     return Headline("healthy", "All healthy", f"{total}, no open incident.")
 
 

@@ -1,11 +1,12 @@
 """Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure)."""
 
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass
 
-from dashboards.console import overview, wording
+from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
-from dashboards.console.matrix import MARKS, Tile
+from dashboards.console.matrix import MARKS, Tile, verdict_of
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.subject import part_of
 from fivenines_core.wire.api_history import Series
@@ -14,7 +15,7 @@ from fivenines_core.wire.api_status import WindowCounts
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.traffic import UNSPLIT
 
-COUNTED_BY = {"canary": "Canaries", "server": "Servers", "customer": "Customers"}
+COUNTED_BY = {"canary": "Probes", "server": "Servers", "customer": "Clients"}
 SOURCES = {"canary": "checks", "server": "servers", "customer": "clients"}
 """The same for a service that has an uptime."""
 LOCATION_COLUMNS_MAX = 4
@@ -70,6 +71,27 @@ def _check_tile(service: ServiceDetail, check: Check, location: str, result: Che
     return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
 
 
+def caveats(service: ServiceDetail) -> list[str]:
+    """Say what the service's state leaves out: sources that cannot be read, and red tiles below the word "Healthy"."""
+    sentences = sources.unreadable(service)
+    if service.state == "ok" and not service.incidents and (failures := _recent_failures(service)):
+        sentences.append(failures)
+    return sentences
+
+
+def caveats_of_all(services: Iterable[ServiceDetail]) -> list[str]:
+    """Return the :func:`caveats` of several services, each with the name of its service."""
+    return [f"{service.label}: {sentence}." for service in services for sentence in caveats(service)]
+
+
+def _recent_failures(service: ServiceDetail) -> str:
+    if service.checks:
+        failing = {each.location for check in service.checks for each in check.results if each.state == "failing"}
+        return f"The latest probe from {few(sorted(failing))} failed" if failing else ""
+    has_red_tile = any(verdict_of(cell) == "breach" for cell in service.zones or service.matrix)
+    return "Some probes failed in the last minute" if has_red_tile else ""
+
+
 def certificates(service: ServiceDetail, now: float, zone: str) -> list[str]:
     """Say when the service's certificates expire, soonest first. If there are several, name the checks of each."""
     checks, lines = defaultdict(list), []
@@ -96,13 +118,13 @@ def failed_checks(series: Series | None, location: str) -> str:
 def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
     """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them."""
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
-    headings = COUNTED_BY | {"customer": "Clients"} if service.has_uptime else COUNTED_BY
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
-            windows[part.scope["table"]][headings[part.vantage]] = part.windows.get("5m", WindowCounts())
+            name = (part_of(part.scope["table"]) or UNSPLIT) if service.has_uptime else part.scope["table"]
+            windows[name][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
     shown = {table: windows[table] for table in worst[:TABLES_MAX]}
-    return [name for name in headings.values() if any(name in row for row in shown.values())], shown
+    return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
 
 
 def measured_by(service: ServiceDetail) -> str:
@@ -132,7 +154,7 @@ def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
         return label
     kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
     label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
-    return label if part.vantage == "canary" else f"{label}, counted by {part.vantage}s"
+    return label if part.vantage == "canary" else f"{label}, counted by {SOURCES.get(part.vantage, part.vantage)}"
 
 
 def explain_shortfall(

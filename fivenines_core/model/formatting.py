@@ -5,6 +5,9 @@ from collections.abc import Iterable
 from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
 
+WHAT_IT_SEES = {"checks": "probes from outside", "servers": "requests that arrive", "clients": "what callers get"}
+"""A few words on each source of evidence, to stand beside its figure."""
+
 
 def percent(ratio: float) -> str:
     """Format a ratio with three digits, or more near 100 %: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""

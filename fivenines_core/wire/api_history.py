@@ -27,7 +27,8 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
 
     A step without attempts is null. ``uptime`` and ``downtime_seconds`` are null for a service without uptime, and their
     steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is sent
-    only on request, and is null if it is unknown.
+    only on request, and is null if it is unknown. For a service with real traffic, ``sources`` has the uptime by its
+    ``checks``, ``servers`` and ``clients`` alone, except in the range ``90d``.
     """
 
     good: list[int | None] = []
@@ -35,6 +36,7 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     uptime: list[float | None] | None = None
     downtime_seconds: list[float | None] | None = None
     uptime_estimated: bool = False
+    sources: dict[str, list[float | None]] = {}
     p50_ms: list[float | None] = []
     p99_ms: list[float | None] = []
     incidents: list[IncidentSpan] = []

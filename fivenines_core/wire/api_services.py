@@ -217,10 +217,26 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
         return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
 
 
+class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
+    """A service's uptime in 30 days by its ``checks``, its ``servers`` or its ``clients`` alone; null without results.
+
+    ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
+    to within five minutes. ``unreadable_since`` is null unless none of its targets can be scraped.
+    """
+
+    name: str
+    uptime: float | None = None
+    downtime_seconds: float | None = None
+    counts_for_uptime: bool = True
+    watched_until: float | None = None
+    unreadable_since: float | None = None
+
+
 class ServiceDetail(Service, frozen=True, kw_only=True):
     """A ``Service`` with its windows ``5m 1h 1d 30d`` and its parts. The store has ``zones`` instead of ``checks``.
 
     ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
+    ``sources`` is empty for a service without real traffic.
     """
 
     at: float = 0.0
@@ -230,6 +246,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     parts_omitted: int = 0
     zones: list[ZoneCell] = []
     checks: list[Check] = []
+    sources: list[SourceFigures] = []
     time_zone: str = "UTC"
     blips: list[Blip] = []
     blips_total: int = 0

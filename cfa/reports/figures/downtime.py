@@ -6,6 +6,7 @@ from dataclasses import asdict, replace
 from functools import cache
 from itertools import pairwise
 
+from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.services.book import UptimeBook
@@ -39,7 +40,10 @@ def add_uptime(
     titles = report.titles | {
         name: title for row in rows for name in row.caused_by if (title := book.inventory.title_of(name)) != name
     }
-    return replace(report, titles=titles, uptime=tuple(lines), downtime=tuple(rows), incidents=tuple(incidents))
+    sources = tuple(each for line in lines for each in source_histories(book, line.service, report.start, report.end))
+    return replace(
+        report, titles=titles, uptime=tuple(lines), downtime=tuple(rows), incidents=tuple(incidents), sources=sources
+    )
 
 
 class _Join:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
 from fivenines_core.model.formatting import join_names
 
@@ -36,6 +37,13 @@ class Account:
     blips: Sequence[int]
     scattered_seconds: int
     others: Sequence[tuple[ReportedIncident, Outage]]
+    sources: Sequence[SourceHistory]
+
+    @property
+    def by_source(self) -> str:
+        """Text such as ``Checks 99.97 % · servers 99.96 % · clients 99.93 %``; empty with nothing to compare."""
+        figures = [f"{each.source} {wording.against(each.uptime, self.line.objective)}" for each in self.sources]
+        return " · ".join(figures).capitalize() if len(figures) > 1 else ""
 
     def rows(self, most: int) -> tuple[list[Row], str]:
         """Return the longest outages in order of time, and one line for all the remaining downtime."""
@@ -65,6 +73,9 @@ def build_accounts(report: Report) -> list[Account]:
         is_notified = incident and incident.severity != "watch" and not incident.is_job
         if is_notified and (outage.incident, outage.service) not in explained:
             others[outage.service].append((incidents[outage.incident], outage))
+    sources = defaultdict(list)
+    for source in report.sources:
+        sources[source.service].append(source)
     accounts = []
     for line in report.uptime:
         own = [row for row in rows[line.service] if not _is_scattered(row)]
@@ -74,7 +85,8 @@ def build_accounts(report: Report) -> list[Account]:
         pairs = list(zip(own, seconds, strict=True))
         outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
         blips = [whole for row, whole in pairs if row.kind == "blip"]
-        accounts.append(Account(report.title_of(line.service), line, outages, blips, scattered, others[line.service]))
+        name = line.service
+        accounts.append(Account(report.title_of(name), line, outages, blips, scattered, others[name], sources[name]))
     return accounts
 
 

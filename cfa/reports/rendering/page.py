@@ -13,7 +13,9 @@ from cfa.reports.rendering import layout, trend_wording, wording
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.overview import MAX_CHARS, build_overview
+from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
+from fivenines_core.model.formatting import WHAT_IT_SEES
 from fivenines_core.model.plain_text import one_line, shorten
 
 PAGE_ROWS = 1000
@@ -105,6 +107,7 @@ def _environment(report: Report) -> jinja2.Environment:
     environment.filters |= filters | {name: getattr(wording, name) for name in names}
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
     environment.globals |= {"trend_wording": trend_wording, "weeks_chart": weeks_chart, "hours_chart": hours_chart}
+    environment.globals |= {"source_chart": source_chart, "STROKES": STROKES, "WHAT_IT_SEES": WHAT_IT_SEES}
     return environment
 
 

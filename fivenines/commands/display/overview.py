@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from dashboards.console import jobs, locations, wording
+from dashboards.console import jobs, locations, sources, wording
 from dashboards.console.overview import page_countdown, page_rule
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
@@ -83,6 +83,7 @@ def render_service_detail(row: ServiceDetail, figures: ByLocation | None = None,
     return Group(
         *_table([row], row, width),
         *_uptime_lines(row),
+        *_source_lines(row),
         *_pending_lines([row], row.at),
         *incidents,
         *_detail_lines(row, row.time_zone),
@@ -108,7 +109,7 @@ def _pending_lines(rows: list[Service], at: float) -> list[Text]:
 
 
 def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
-    """Yield who owns a service, its job, its counters if it has checks too, its paging rule and its latest blips."""
+    """Yield who owns a service, its job, its paging rule and its latest blips."""
     about = {
         "Title": service.title != service.name and service.title,
         "Owner": service.owner,
@@ -117,9 +118,6 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
     yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
     if service.job:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
-    for source, counters in service.requests_by_source.items():
-        failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
-        yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
     if rule := page_rule(service):
         yield Text(_plain(rule))
         yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
@@ -148,6 +146,18 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
     yield _line(f"Objective: {row.objective * 100:.10g} % allows {allowed} down; {verdict}.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
+
+
+def _source_lines(service: ServiceDetail) -> Iterator[Text]:
+    """Yield the uptime by checks, servers and clients. An older alarm engine sends only the counts of requests."""
+    for card in sources.cards(service):
+        yield Text(_plain(f"{card.name.capitalize():<8}{card.uptime:>10}  {', '.join(card.facts)}"))
+        if card.warning:
+            yield _line(f"{'':<9}{card.warning}", "yellow")
+    if not service.sources:
+        for source, counters in service.requests_by_source.items():
+            failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
+            yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
 
 
 def _line(text: str, style: str = "") -> Text:

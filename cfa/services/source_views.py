@@ -1,0 +1,64 @@
+"""Describe a service's sources for the API: each one's figures and graph, and whether it can be read now (pure)."""
+
+from math import ceil, inf
+
+from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
+from cfa.engine.evaluator import Evaluator
+from cfa.services.book import UptimeBook
+from cfa.services.history import uptime_by_step
+from cfa.services.sources import sources_of
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.wire.api_services import SourceFigures
+from fivenines_core.wire.marks import NEVER
+
+
+def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
+    """Return each source's figures of the last 30 days."""
+    unreadable = _unreadable_sources(evaluator, service, book.at)
+    end = ceil(book.at)
+    figures = []
+    for source in sources_of(book, service):
+        month = source.between(end - BUDGET_SECONDS, end)
+        figures.append(
+            SourceFigures(
+                name=source.name,
+                uptime=month.uptime,
+                downtime_seconds=month.downtime_seconds,
+                counts_for_uptime=source.counts_for_uptime,
+                watched_until=max((until for _, until in source.timeline.watched), default=None),
+                unreadable_since=unreadable.get(source.name),
+            )
+        )
+    return figures
+
+
+def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: range) -> dict[str, list[float | None]]:
+    """Return each source's uptime in the steps of a graph. A line ends where its source became unreadable."""
+    unreadable = _unreadable_sources(evaluator, service, book.at)
+    lines: dict[str, list[float | None]] = {}
+    for source in sources_of(book, service):
+        read_until = unreadable.get(source.name, inf)
+        steps = zip(starts, uptime_by_step(source.timeline, starts), strict=True)
+        lines[source.name] = [step.uptime if start < read_until else None for start, step in steps]
+    return lines
+
+
+def _unreadable_sources(evaluator: Evaluator, service: str, now: float) -> dict[str, float]:
+    """Return the configured sources of which no target can be read, each with the time at which that began."""
+    settings = evaluator.config.inventory.services.get(service)
+    traffic = evaluator.traffic.state().services.get(service) if evaluator.traffic else None
+    if settings is None or traffic is None:
+        return {}
+    unreadable: dict[str, float] = {}
+    for name, source in traffic.sources.items():
+        is_scraped = name in settings.part_labels and source.hosts.are_scraped
+        silent_since = _silent_since(source.hosts)
+        if is_scraped and now - silent_since > UNREAD_SECONDS:
+            unreadable[name] = silent_since
+    return unreadable
+
+
+def _silent_since(hosts: Hosts) -> float:
+    """Return when any of the hosts was last heard from, or if none ever was, when the first attempt failed."""
+    heard_at = max([hosts.read_at, *hosts.reported_at.values()])
+    return min(hosts.unread_since.values(), default=inf) if heard_at == NEVER else heard_at

@@ -1,0 +1,76 @@
+"""Word what a service's checks, servers and clients see, for its page and for ``fivenines status`` (pure)."""
+
+from dataclasses import dataclass
+
+from dashboards.console import wording
+from fivenines_core.model.formatting import WHAT_IT_SEES
+from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
+from fivenines_core.wire.api_status import WindowCounts
+
+SILENT_SECONDS = 600.0
+"""A source without results for this long is marked. One that pushes its counts is never found unreadable."""
+
+
+@dataclass(frozen=True, slots=True)
+class SourceCard:
+    """One source as people read it. ``warning`` is empty while its results arrive."""
+
+    name: str
+    sees: str
+    uptime: str
+    is_below_objective: bool
+    facts: list[str]
+    warning: str
+
+
+def cards(service: ServiceDetail) -> list[SourceCard]:
+    """Return a card for each source; none for a service with only checks."""
+    return [
+        SourceCard(
+            name=source.name,
+            sees=WHAT_IT_SEES.get(source.name, ""),
+            uptime="No data" if source.uptime is None else wording.percent(source.uptime),
+            is_below_objective=source.uptime is not None and source.uptime < service.objective,
+            facts=_facts(service, source),
+            warning=_warning(service, source),
+        )
+        for source in service.sources
+    ]
+
+
+def unreadable(service: ServiceDetail) -> list[str]:
+    """Return a sentence for each source that cannot be read."""
+    return [
+        f"The {source.name}' counters have been unreadable {_since(service, source.unreadable_since)}"
+        for source in service.sources
+        if source.unreadable_since is not None
+    ]
+
+
+def _facts(service: ServiceDetail, source: SourceFigures) -> list[str]:
+    facts = []
+    if source.downtime_seconds is not None:
+        facts.append(wording.downtime(source.downtime_seconds))
+    if source.name in service.traffic:
+        facts.append(_failed(service.traffic[source.name], "request"))
+    elif source.name == "checks" and service.source == "canaries":
+        facts.append(_failed(service, "probe"))
+    if not source.counts_for_uptime:
+        facts.append("does not count for uptime")
+    return facts
+
+
+def _failed(counts: WindowCounts | ServiceDetail, noun: str) -> str:
+    return f"{wording.whole(counts.bad)} of {wording.plural(counts.good + counts.bad, noun)} failed"
+
+
+def _warning(service: ServiceDetail, source: SourceFigures) -> str:
+    if source.unreadable_since is not None:
+        return f"Unreadable {_since(service, source.unreadable_since)}"
+    if source.watched_until is not None and service.at - source.watched_until > SILENT_SECONDS:
+        return f"No results {_since(service, source.watched_until)}"
+    return ""
+
+
+def _since(service: ServiceDetail, at: float) -> str:
+    return wording.since(at, service.at, service.time_zone)
