@@ -61,8 +61,13 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
         duration=duration_of(incident, now),
         brief=" · ".join([*brief, *chips]),
         chips=chips,
-        is_muted=bool(incident.muted_by) and incident.paged_at is None,
+        is_muted=was_muted(incident),
     )
+
+
+def was_muted(incident: Incident) -> bool:
+    """Return whether an incident is muted and has never paged."""
+    return bool(incident.muted_by) and incident.paged_at is None
 
 
 def _seen_by(incident: Incident) -> list[str]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
+from dashboards.console.timeline import reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
@@ -28,24 +29,6 @@ EVENT_LABELS = {
     "published": "Public update",
     "retracted": "Public update retracted",
 }
-REASON_TEXTS = {
-    "already_named": "another service has been down long enough to page",
-    "joined": "another service fails",
-    "changed": "what fails has changed",
-    "escalation": "escalated, because nobody had acknowledged",
-    "fallback": "a destination did not accept the page",
-    "blip": "recovered before it would have paged",
-    "quiet": "recovered",
-    "learned_late": "the results arrived after it had recovered",
-    "centre_cut_off": "false alarm: the centre had lost its network",
-    "witnesses_recused": "false alarm: the canaries were faulty",
-    "canaries_heard_again": "the canaries report again",
-    "no_recent_results": "no results any more; recovery was not confirmed",
-    "no_longer_watched": "no longer monitored",
-    "attempts_vanished": "no more requests",
-    "judgement_state_lost": "closed by a restart of fivenines",
-}
-"""The reasons for updating or closing an incident whose codes do not explain themselves."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +102,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         traffic=tuple((label, text) for label, text in traffic_findings(incident) if text),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
-        timeline=tuple(_timeline_row(event, incident) for event in incident.timeline),
+        timeline=tuple(_timeline_row(event, incident) for event in shown_entries(incident)),
         has_public_update=events.count("published") > events.count("retracted"),
     )
 
@@ -163,11 +146,7 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
             duration_of(incident, now),
             f"{'until it recovered' if incident.works_since else 'so far'}{paged or ''}",
         )
-    return Fact("Duration", duration_of(incident, now), _reason_text(incident.closed_reason))
-
-
-def _reason_text(reason: str | None) -> str:
-    return REASON_TEXTS.get(reason or "") or wording.phrase(reason)
+    return Fact("Duration", duration_of(incident, now), reason_text(incident.closed_reason))
 
 
 def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
@@ -212,7 +191,9 @@ def _notified_fact(incident: Incident) -> Fact:
     reached = [incident.destination_titles.get(name, name) for name, at in incident.told.items() if at is not None]
     waiting = [incident.destination_titles.get(name, name) for name, at in incident.told.items() if at is None]
     detail = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
-    return Fact("Notified", wording.listing(reached) if reached else "Nobody yet", detail)
+    if len(reached) > 1:  # their names would fill several lines of large type
+        return Fact("Notified", wording.plural(len(reached), "destination"), f"{wording.listing(reached)}; {detail}")
+    return Fact("Notified", reached[0] if reached else "Nobody yet", detail)
 
 
 def _next_steps(incident: Incident) -> tuple[str, ...]:
@@ -315,7 +296,7 @@ def _incident_link(key: str, other: Incident | None, relation: str, now: float) 
 def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     """Format one event. The detector's reason for opening or paging is left to the evidence."""
     severity = event.severity if event.event in ("opened", "reopened") else ""
-    reason = _reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
+    reason = reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
     label = EVENT_LABELS.get(event.event) or wording.capital(wording.phrase(event.event))
     services = f"for {wording.listing(event.services)}" if event.services else ""
     detail = ", ".join(part for part in (severity, reason, services, event.by and f"by {event.by}") if part)

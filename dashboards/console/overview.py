@@ -138,10 +138,11 @@ def condition(service: Service, now: float, zone: str) -> str:
 
 
 def page_countdown(service: Service) -> str:
-    """Return "down for 4 s, pages at 30 s" for a service that is down and has not paged yet, and "" for any other."""
+    """Return "probes have failed for 4 s, pages at 30 s" for a service that is about to page, and "" for any other."""
     if service.state != "degraded" or service.pending_seconds is None or service.page_after_seconds is None:
         return ""
-    return f"down for {wording.seconds(int(service.pending_seconds))}, pages at {wording.seconds(service.page_after_seconds)}"
+    so_far = wording.seconds(int(service.pending_seconds))
+    return f"probes have failed for {so_far}, pages at {wording.seconds(service.page_after_seconds)}"
 
 
 def page_rule(service: Service) -> str:

@@ -11,6 +11,7 @@ import pytest
 
 from dashboards.config import ConsoleConfig
 from dashboards.console.app import run
+from dashboards.console.extension import Extension, MakeExtension
 from tests.dashboards import samples
 from tests.dashboards.fake_engine import FakeEngine, serving
 from tests.ports import free_port
@@ -25,12 +26,14 @@ class RunningConsole:
 
 
 @contextlib.asynccontextmanager
-async def console(answers: dict[str, Any], **settings: Any) -> AsyncIterator[RunningConsole]:
+async def console(
+    answers: dict[str, Any], extension: MakeExtension = Extension, **settings: Any
+) -> AsyncIterator[RunningConsole]:
     """Both, closed at the end."""
     async with serving(answers) as fake, asyncio.TaskGroup() as group:
         config = ConsoleConfig(port=free_port(), cfa=fake.url, **settings)
         ready = asyncio.Event()
-        task = group.create_task(run(config, ready))
+        task = group.create_task(run(config, ready, None, extension))
         await ready.wait()
         try:
             yield RunningConsole(f"http://127.0.0.1:{config.port}", fake)

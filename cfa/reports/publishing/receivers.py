@@ -84,5 +84,6 @@ def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) ->
     mail.add_alternative(html, subtype="html", cte="quoted-printable")
     for path in attached:
         maintype, subtype = media_type(path.name).split("/")
-        mail.add_attachment(path.read_bytes(), maintype=maintype, subtype=subtype, filename=path.name)
+        params = {"charset": "utf-8"} if maintype == "text" else {}
+        mail.add_attachment(path.read_bytes(), maintype=maintype, subtype=subtype, filename=path.name, params=params)
     return mail

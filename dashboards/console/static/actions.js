@@ -21,6 +21,7 @@ function remember(who) {
 }
 
 function showSession() {
+  document.body.classList.toggle("viewer", session.user?.role === "viewer"); // all users get the same cached page
   element("sign-out").hidden = !(operator() || session.can_sign_out);
   element("user").textContent = session.user ? `Signed in as ${session.user.name} (${session.user.role})` : "";
 }

@@ -101,7 +101,7 @@ def _plain(text: str) -> str:
 def _pending_lines(rows: list[Service], at: float) -> list[Text]:
     """Return a line for each service that is down and has not paged yet, is no longer probed, or has just recovered."""
     countdowns = ((row.name, page_countdown(row)) for row in rows if not row.is_unprobed)
-    lines = [f"{'DOWN':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
+    lines = [f"{'WAIT':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
     if unprobed := [row.name for row in rows if row.is_unprobed]:
         lines.insert(0, f"{'STALE':<7}Nobody probes {locations.few(unprobed)} now; the state is the last one seen")
     lines += [f"{'BACK':<7}{row.name}: {wording.recovered(row.recovered_at, at)}" for row in rows if row.recovered_at]

@@ -19,9 +19,9 @@ from rich.text import Text
 from dashboards.console import wording
 from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
-from dashboards.console.incident import notification_summary
-from dashboards.console.incident_page import REASON_TEXTS
+from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.service_detail import counts_heading, traffic_label
+from dashboards.console.timeline import reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
@@ -50,10 +50,13 @@ def escape_for_terminal(text: str) -> str:
     return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
 
 
-def format_percent(ratio: float | None, digits: int = 4) -> str:
-    """Format a ratio as a percentage, never rounding up (0.99999 is not 100 %); None becomes a dash."""
-    if ratio is None:
-        return "–"
+def format_percent(ratio: float | None, digits: int | None = None) -> str:
+    """Format a ratio as a percentage, never rounding up (0.99999 is not 100 %); None becomes a dash.
+
+    Without ``digits``, it has as many decimals as in the console.
+    """
+    if ratio is None or digits is None:
+        return wording.percent(ratio).replace(wording.THIN, " ")
     value = (Decimal(repr(float(ratio))) * 100).quantize(Decimal(1).scaleb(-digits), ROUND_FLOOR)
     return f"{value} %" if value < 100 else "100 %"
 
@@ -212,12 +215,18 @@ def incident_table(incidents: list[Incident]) -> Table:
         description = Text(escape_for_terminal(incident_title(incident))).append(
             f"\n{escape_for_terminal(facts)}\n{incident.id}", style="dim"
         )
-        severity = "blip" if incident.is_blip else incident.severity
         table.add_row(
-            Text(severity.upper(), style=_SEVERITIES[incident.severity] if is_open else "dim"),
+            Text(_list_label(incident), style=_SEVERITIES[incident.severity] if is_open else "dim"),
             description,
         )
     return table
+
+
+def _list_label(incident: Incident) -> str:
+    """Return an incident's severity, unless that would suggest a notification that nobody got."""
+    if incident.is_blip:
+        return "BLIP"
+    return "MUTED" if was_muted(incident) else incident.severity.upper()
 
 
 def _describe_times(incident: Incident) -> str:
@@ -277,7 +286,8 @@ def incident_text(incident: Incident, width: int = 10_000) -> str:
     lines = [*message.split("\n"), "", *(f"{name:<12} {text}" for name, text in rows)]
     wrap = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False).fill
     time_zone = incident.time_zone
-    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry, time_zone)}") for entry in incident.timeline)
+    entries = shown_entries(incident)
+    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry, time_zone)}") for entry in entries)
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 
 
@@ -298,7 +308,7 @@ def _format_timeline_entry(entry: TimelineEntry, time_zone: str) -> str:
     services = f" for {', '.join(entry.services)}" if entry.services else ""
     by = f" by {entry.by}" if entry.by else ""
     note = f": {entry.note}" if entry.note else ""
-    reason = "" if entry.reason in (entry.event, "note") else f" ({REASON_TEXTS.get(entry.reason, entry.reason)})"
+    reason = "" if entry.reason in (entry.event, "note") else f" ({reason_text(entry.reason)})"
     return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{services}{by}{note}"
 
 

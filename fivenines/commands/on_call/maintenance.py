@@ -49,15 +49,6 @@ from fivenines_core.model.time_zones import canonical_time_zone
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 
-_COUNTS_EXCLUDED = (
-    "The ledger's counts of probes and requests, and the figures made from them, "
-    "leave out every five-minute interval that the window touches."
-)
-_COUNTS_KEPT = (
-    "Counts of probes and requests stay as they are, and so do the figures of the store and of DynamoDB tables. "
-    "To exclude those, use 'fivenines ledger exclude'."
-)
-
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
     no_args_is_help=True,
@@ -117,12 +108,12 @@ def add(
 
 
 def _print_window(created: Mute, zone: ZoneInfo) -> None:
-    exclusion_note = f"; exclusion {created.exclusion} of the ledger" if created.exclusion else ""
     when = format_recurrence(created) + format_time_range(created.span.starts_at, created.span.ends_at, zone)
-    typer.echo(f"{created.id}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created.id}")
+    typer.echo(f"{created.id}: {when}; end it with: fivenines maintenance expire {created.id}")
     if created.exclude:
-        typer.echo("Downtime within the window and its scope is excluded, to the second.")
-        typer.echo(_COUNTS_EXCLUDED if created.exclusion else _COUNTS_KEPT)
+        typer.echo("Downtime within the window does not count against uptime.")
+    if created.exclude and not created.exclusion:
+        typer.echo("Figures that count requests keep its failures. To change that: fivenines ledger exclude")
 
 
 @maintenance.command("list")

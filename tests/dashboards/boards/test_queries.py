@@ -32,6 +32,8 @@ def samples() -> dict[str, dict[int, float]]:
                 gauges[f'cfa_service_uptime_ratio{{{labels},window="30d"}}'] = availability
                 gauges[f"cfa_service_downtime_budget_remaining_ratio{{{labels}}}"] = budget
                 gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
+        for source, uptime in (("checks", 1), ("clients", 0.9993)):
+            gauges[f'cfa_service_source_uptime_ratio{{{engine},service="a.b",source="{source}",window="30d"}}'] = uptime
         for location, state in (("az1", 0), ("az2", 3)):
             gauges[f'cfa_location_state{{{engine},location="{location}"}}'] = state if active else 1
         for zone, result, count in (("az1", "good", 4), ("az2", "good", 3), ("az2", "bad", 1), ("az3", "good", 0)):
@@ -96,6 +98,11 @@ def test_figures_are_rounded_down(url: str, service: str, availability: float, b
     reader = Reader(url, NOW, service)
     assert reader.shown("service", "Uptime") == [availability]
     assert reader.shown("service", "Budget left") == [budget]
+
+
+def test_each_source_has_its_own_uptime_or_none(url: str) -> None:
+    reader = Reader(url, NOW, "a.b")
+    assert [reader.shown("service", title) for title in ("Checks", "Servers", "Clients")] == [[1], [], [0.9993]]
 
 
 def test_probes_do_not_stand_in_for_an_unknown_uptime(url: str) -> None:

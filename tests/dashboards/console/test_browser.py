@@ -3,6 +3,8 @@
 import pytest
 from playwright.async_api import expect
 
+from dashboards.console.extension import Extension, Guest
+from fivenines_core.wire.people import User
 from tests.dashboards import sample_locations, sample_services, samples
 from tests.dashboards.browser import browser, violations
 from tests.dashboards.conftest import console
@@ -50,3 +52,18 @@ async def test_every_page_is_accessible_and_fits_a_phone() -> None:
         await expect(page.locator("h1")).to_have_text("No alarm engine")
         found += await violations(page)
     assert not found, "\n".join(found)
+
+
+class EverybodyIsAViewer(Extension):
+    def guest(self, _request, /) -> Guest:
+        return Guest(User("bob", "viewer"), None)
+
+
+@pytest.mark.slow
+async def test_a_viewer_is_offered_no_action() -> None:
+    async with console(sample_services.bad_night(), EverybodyIsAViewer) as running, browser() as page:
+        for path in ("/", "/services/shop", "/maintenance", f"/incidents/{sample_services.INCIDENT_ID}"):
+            await page.goto(running.url + path)
+            await expect(page.locator("#user")).to_have_text("Signed in as bob (viewer)")
+            assert await page.get_by_role("button").all_inner_texts() == []
+            assert not await page.get_by_text("Plan maintenance").is_visible()

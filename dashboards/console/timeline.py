@@ -1,0 +1,42 @@
+"""Word an incident's timeline, for its page and for ``fivenines incidents show`` (pure)."""
+
+from dataclasses import replace
+
+from dashboards.console import wording
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.incident import TimelineEntry
+
+REASON_TEXTS = {
+    "already_named": "another service has been down long enough to page",
+    "joined": "another service fails",
+    "changed": "what fails has changed",
+    "escalation": "escalated, because nobody had acknowledged",
+    "fallback": "a destination did not accept the page",
+    "blip": "recovered before it would have paged",
+    "quiet": "recovered",
+    "learned_late": "the results arrived after it had recovered",
+    "centre_cut_off": "false alarm: the centre had lost its network",
+    "witnesses_recused": "false alarm: the canaries were faulty",
+    "canaries_heard_again": "the canaries report again",
+    "no_recent_results": "no results any more; recovery was not confirmed",
+    "no_longer_watched": "no longer monitored",
+    "attempts_vanished": "no more requests",
+    "judgement_state_lost": "closed by a restart of fivenines",
+}
+"""The reasons for updating or closing an incident whose codes do not explain themselves."""
+
+
+def reason_text(reason: str | None) -> str:
+    """Return the phrase for the code of a reason."""
+    return REASON_TEXTS.get(reason or "") or wording.phrase(reason)
+
+
+def shown_entries(incident: Incident) -> list[TimelineEntry]:
+    """Return the timeline with the titles of destinations in place of their names, and with one entry for its opening."""
+    notes = {f"sent to {name}": f"sent to {title}" for name, title in incident.destination_titles.items()}
+    entries = [replace(entry, note=notes.get(entry.note or "", entry.note)) for entry in incident.timeline]
+    match entries:
+        # A new incident for a failure that has returned is opened silently, and reopened in the same moment.
+        case [first, second, *rest] if second.event == "reopened" and second.at == first.at:
+            return [replace(second, event="opened"), *rest]
+    return entries

@@ -1,0 +1,82 @@
+"""The uptime by checks, servers and clients alone, and the sources that cannot be read."""
+
+import pytest
+
+from cfa.reports.figures.sources import source_histories
+from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.reading import read_shares
+from cfa.services.source_views import source_figures
+from cfa.services.sources import sources_of
+from fivenines_core.wire.totals import sum_rows
+from tests.cfa import world
+from tests.cfa.detectors.traffic.story import TrafficStory
+from tests.cfa.services.board_support import board_of
+from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
+
+BOTH = {"servers": "tenant", "clients": "tenant"}
+HEALTHY = [counts(interval, 1000, 0) for interval in range(24) for counts in (servers, clients)]
+
+
+async def book_of(rows=(), outages=(), **settings) -> UptimeBook:
+    class Ledger:
+        async def totals(self, kind, start, end):
+            return sum_rows(kind, [each for each in rows if start <= each.start < end])
+
+    book = UptimeBook(inventory_of(**settings), UptimeRecord(watched=WATCHED).with_outages(outages), END)
+    await read_shares(book, Ledger(), START, END)
+    return book
+
+
+def downtimes(book: UptimeBook, start: int = START, end: int = END) -> dict[str, float | None]:
+    return {source.name: source.between(start, end).downtime_seconds for source in sources_of(book, "shop")}
+
+
+async def test_each_source_has_its_own_outages_and_scattered_failures():
+    outages = [outage("checks", 100, 130), outage("clients", 100, 130), outage("clients", 900, 1000, 0.2)]
+    book = await book_of([*HEALTHY, servers(10, 980, 20)], outages)
+    assert downtimes(book) == {"checks": 30, "servers": 3, "clients": 50}
+    assert book.timeline("shop").uptime(START, END, 0.999).downtime_seconds == 53
+
+
+async def test_a_service_with_only_checks_has_nothing_to_compare():
+    assert downtimes(await book_of([], [outage("checks", 0, 30)])) == {}
+
+
+async def test_a_source_that_does_not_count_for_uptime_is_shown_all_the_same():
+    book = await book_of(HEALTHY, [outage("servers", 0, 30)], uptime_from=("checks",))
+    assert downtimes(book) == {"checks": 0, "servers": 30, "clients": 0}
+    assert [source.counts_for_uptime for source in sources_of(book, "shop")] == [True, False, False]
+
+
+async def test_a_source_without_counts_is_unknown():
+    book = await book_of([servers(0, 1000, 0)], [outage("clients", 0, 30)], part_labels=BOTH)
+    assert downtimes(book) == {"checks": 0, "servers": 0, "clients": None}
+
+
+async def test_readable_servers_do_not_vouch_for_silent_clients():
+    book = await book_of([clients(0, 1000, 0), servers(0, 1000, 0), servers(1, 1000, 0)])
+    assert downtimes(book, START + 300) == {"checks": 0, "servers": 0, "clients": None}
+
+
+async def test_the_reports_steps_fall_only_during_the_outage():
+    book = await book_of(HEALTHY, [outage("clients", 120, 180, 0.2)])
+    checks, _servers, of_clients = source_histories(book, "shop", START, START + 7 * 86_400)
+    assert (of_clients.start, of_clients.step_seconds, of_clients.steps[:4]) == (START, 60, (1, 1, 0.8, 1))
+    assert checks.steps == (1,) * 120
+
+
+@pytest.mark.parametrize("readable_seconds", [0, 20])
+def test_an_unreadable_source_is_named_with_its_time_until_it_is_read_again(readable_seconds):
+    story = TrafficStory()
+
+    def unreadable() -> dict[str, float]:
+        figures = source_figures(story.evaluator, board_of(story.evaluator).book, "api")
+        return {each.name: each.unreadable_since - world.START for each in figures if each.unreadable_since}
+
+    story.play(readable_seconds)
+    story.unreadable.add("clients")
+    story.play(40)
+    assert unreadable() == {"clients": pytest.approx(readable_seconds, abs=1)}
+    story.unreadable.clear()
+    story.play(2)
+    assert unreadable() == {}

@@ -1,0 +1,74 @@
+"""No screen of the console clips a word or breaks it in two, on a phone or on a laptop."""
+
+from functools import partial
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Page
+
+from dashboards.console import rendering
+from fivenines.config import Config
+from fivenines.practice.demo.console import DrillPanel
+from tests.dashboards import sample_services, sample_traffic
+from tests.dashboards.browser import browser
+from tests.dashboards.conftest import console
+
+pytestmark = [pytest.mark.peer("chromium"), pytest.mark.slow]
+
+WIDTHS = (390, 1280, 1440)
+FIND_FAULTS = (Path(__file__).parents[1] / "layout_faults.js").read_text(encoding="utf-8")
+INCIDENT = f"/incidents/{sample_services.INCIDENT_ID}"
+SCREENS = {
+    "services.html": ["/", "/?state=ok"],
+    "service.html": ["/services/shop", "/services/checkout-api", "/services/store"],
+    "incidents.html": ["/incidents"],
+    "incident.html": [INCIDENT],
+    "locations.html": ["/locations"],
+    "maintenance.html": ["/maintenance"],
+    "reports.html": ["/reports"],
+    "monitoring.html": ["/monitoring"],
+    "scopes.html": ["/scopes"],
+    "problem.html": ["/services/none"],
+}
+
+
+async def faults_of(page: Page, url: str) -> list[str]:
+    """Return the faults of a page at each width, with everything unfolded and its dialogs open."""
+    await page.goto(url)
+    await page.evaluate("document.querySelectorAll('details, dialog').forEach(each => each.open = true)")
+    found = []
+    for width in WIDTHS:
+        await page.set_viewport_size({"width": width, "height": 800})
+        if faults := await page.evaluate(FIND_FAULTS):
+            found.append(f"{url} at {width} px: {', '.join(faults)}")
+    return found
+
+
+def test_every_screen_is_listed() -> None:
+    templates = Path(rendering.__file__).with_name("templates").iterdir()
+    assert {path.name for path in templates if '{% extends "base.html" %}' in path.read_text()} == set(SCREENS)
+
+
+async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
+    found = []
+    async with console(sample_traffic.few_services()) as running, browser(expected_errors=1) as page:  # the 404
+        for paths in SCREENS.values():
+            for path in paths:
+                found += await faults_of(page, running.url + path)
+    assert not found, "\n".join(found)
+
+
+async def test_the_screens_fit_beside_the_demos_panel(tmp_path: Path) -> None:
+    panel = partial(DrillPanel, Config(cfa={"data_dir": tmp_path}))
+    async with console(sample_traffic.few_services(), panel) as running, browser() as page:
+        found = await faults_of(page, running.url) + await faults_of(page, running.url + INCIDENT)
+    assert not found, "\n".join(found)
+
+
+async def test_broken_and_clipped_words_are_found() -> None:
+    async with browser() as page:
+        await page.set_content(
+            '<p style="width: 3em; overflow-wrap: anywhere">Succeeded</p>'
+            '<p style="width: 3em; overflow: auto; white-space: nowrap">69 unanswered</p>'
+        )
+        assert await page.evaluate(FIND_FAULTS) == ["broken: Succeeded", "clipped: unanswered"]

@@ -1,0 +1,34 @@
+"""Checks, servers and clients side by side, and headlines that agree with what stands below them."""
+
+from fivenines.commands.display.overview import render_service_detail
+from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_services import ServiceDetail
+from tests.dashboards import sample_traffic, samples
+from tests.dashboards.console.page_support import missing, pages, text_of
+from tests.dashboards.real_engine import printed
+
+
+async def test_only_a_service_with_traffic_has_three_figures_and_three_lines():
+    shop, only_checked = await pages(sample_traffic.few_services(), "/services/shop", "/services/checkout-api")
+    assert not missing(shop, "from outside 99.9700 %", "that arrive 93.05 %", "callers get No data")
+    assert all(f'<path class="{name}"' in shop for name in ("checks", "servers", "clients"))
+    assert "servers" not in only_checked.lower()
+
+
+async def test_a_service_is_not_green_while_a_source_is_unreadable():
+    (shop,) = await pages(sample_traffic.few_services(), "/services/shop")
+    assert 'class="banner warn"' in shop
+    assert not missing(shop, "The clients' counters have been unreadable since", "UTC (4 min)")
+
+
+def test_the_terminal_has_the_same_figures():
+    service = read(sample_traffic.shop(samples.NOW) | {"at": samples.NOW}, ServiceDetail)
+    text = " ".join(printed(render_service_detail(service)).split())
+    for fact in ("Checks 99.9700 % down 12 min 58 s", "Servers 93.05 %", "Clients No data Unreadable since"):
+        assert fact in text
+
+
+async def test_all_healthy_never_stands_above_a_red_tile():
+    (home,) = await pages(samples.state("well") | {"services": [sample_traffic.store()]}, "/")
+    assert "tile breach" in home
+    assert text_of(home).startswith("No open incident store: Some probes failed in the last minute.")
