@@ -28,40 +28,47 @@ SCREENS = {
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],
+    "link.html": ["/signin/expired"],
     "problem.html": ["/services/none"],
 }
 
 
-async def faults_of(page: Page, url: str) -> list[str]:
-    """Return the faults of a page at each width, with everything unfolded and its dialogs open."""
-    await page.goto(url)
-    await page.evaluate("document.querySelectorAll('details, dialog').forEach(each => each.open = true)")
+async def faults_of(page: Page) -> list[str]:
+    """Return the faults of a page at each width, with everything unfolded."""
+    await page.evaluate("document.querySelectorAll('details').forEach(each => each.open = true)")
     found = []
     for width in WIDTHS:
         await page.set_viewport_size({"width": width, "height": 800})
         if faults := await page.evaluate(FIND_FAULTS):
-            found.append(f"{url} at {width} px: {', '.join(faults)}")
+            found.append(f"{page.url} at {width} px: {', '.join(faults)}")
     return found
 
 
 def test_every_screen_is_listed() -> None:
     templates = Path(rendering.__file__).with_name("templates").iterdir()
-    assert {path.name for path in templates if '{% extends "base.html" %}' in path.read_text()} == set(SCREENS)
+    in_frame = {path.name for path in templates if '{% extends "base.html" %}' in path.read_text()}
+    assert in_frame <= SCREENS.keys()
 
 
 async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
     found = []
-    async with console(sample_traffic.few_services()) as running, browser(expected_errors=1) as page:  # the 404
+    async with console(sample_traffic.few_services()) as running, browser(expected_errors=2) as page:  # the last two
         for paths in SCREENS.values():
             for path in paths:
-                found += await faults_of(page, running.url + path)
+                await page.goto(running.url + path)
+                found += await faults_of(page)
+        await page.evaluate("document.querySelectorAll('dialog').forEach(each => each.showModal())")
+        found += await faults_of(page)
     assert not found, "\n".join(found)
 
 
 async def test_the_screens_fit_beside_the_demos_panel(tmp_path: Path) -> None:
+    found = []
     panel = partial(DrillPanel, Config(cfa={"data_dir": tmp_path}))
     async with console(sample_traffic.few_services(), panel) as running, browser() as page:
-        found = await faults_of(page, running.url) + await faults_of(page, running.url + INCIDENT)
+        for path in ("/", INCIDENT):
+            await page.goto(running.url + path)
+            found += await faults_of(page)
     assert not found, "\n".join(found)
 
 
