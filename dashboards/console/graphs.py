@@ -200,11 +200,15 @@ def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[f
 
 
 def _bands(series: Series) -> list[Band]:
-    """Return the bands for missing data, followed by those for incidents."""
+    """Return the bands for missing data, followed by those for incidents.
+
+    An incident's band begins with the step that it affects first, so that no line falls before its cause.
+    """
     bands = [Band("unknown", round(x, 2), round(width, 2)) for x, width, run in _runs(_ratios(series)) if not run]
     scale = 100 / length(series)
     for incident in series.incidents:
-        left = max(0.0, (incident.start - series.start) * scale)
+        first_step = (incident.start - series.start) // series.step
+        left = max(0.0, first_step * series.step * scale)
         end = incident.recovered_at or incident.end
         right = 100.0 if end is None else min(100.0, (end - series.start) * scale)
         if right > 0 and left <= 100:

@@ -20,7 +20,7 @@ class Stroke(NamedTuple):
     width: float
 
 
-STROKES = {"checks": Stroke("#a9c3ee", 7), "servers": Stroke("#e6a422", 3.5), "clients": Stroke("#8a3fc4", 1.3)}
+STROKES = {"checks": Stroke("#a9c3ee", 7), "servers": Stroke("#e6a422", 3.5), "clients": Stroke("#1f6f78", 1.3)}
 """Each line is thinner than the one beneath it, so that all three show where they agree."""
 _PLOT_WIDTH = 780
 _PLOT_HEIGHT = 100
