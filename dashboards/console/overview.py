@@ -56,8 +56,13 @@ def is_stale(monitoring: Monitoring) -> bool:
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
 
 
-def headline(response: Services, problem: str | None, fleet_warnings: Sequence[str] = ()) -> Headline:
-    """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
+def headline(
+    response: Services, problem: str | None, fleet_warnings: Sequence[str] = (), caveats: Sequence[str] = ()
+) -> Headline:
+    """Return the headline for the worst known problem.
+
+    ``problem`` explains why the engine's response is missing. ``caveats`` are about the services shown in detail.
+    """
     zone = response.time_zone
     if problem:
         age_note = f" The figures below are from {wording.minute(response.at, zone)}." if response.services else ""
@@ -86,6 +91,8 @@ def headline(response: Services, problem: str | None, fleet_warnings: Sequence[s
         return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := [*problems(response.monitoring), *fleet_warnings]:
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
+    if caveats:
+        return Headline("warn", "No open incident", caveats[0])
     return Headline("healthy", "All healthy", f"{total}, no open incident.")
 
 
@@ -131,10 +138,11 @@ def condition(service: Service, now: float, zone: str) -> str:
 
 
 def page_countdown(service: Service) -> str:
-    """Return "down for 4 s, pages at 30 s" for a service that is down and has not paged yet, and "" for any other."""
+    """Return "probes have failed for 4 s, pages at 30 s" for a service that is about to page, and "" for any other."""
     if service.state != "degraded" or service.pending_seconds is None or service.page_after_seconds is None:
         return ""
-    return f"down for {wording.seconds(int(service.pending_seconds))}, pages at {wording.seconds(service.page_after_seconds)}"
+    so_far = wording.seconds(int(service.pending_seconds))
+    return f"probes have failed for {so_far}, pages at {wording.seconds(service.page_after_seconds)}"
 
 
 def page_rule(service: Service) -> str:
