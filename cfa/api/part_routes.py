@@ -50,6 +50,9 @@ class PartsApi:
     async def _list_parts(self, request: web.Request) -> web.Response:
         service = request.match_info["name"]
         page = parse_page(request)
+        inventory = self._engine.config.inventory
+        if service in inventory.services and service not in divided_services(inventory):
+            return json_response(Parts(at=self._engine.now(), service=service))
         label, live = self._parts_of(service)
         ranking = await live.ranking()
         lines = ranking.lines if ranking else []

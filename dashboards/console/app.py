@@ -18,6 +18,7 @@ from dashboards.console.histories import HistoryCache
 from dashboards.console.link_pages import LinkPages
 from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import OperatorPages
+from dashboards.console.part_pages import PartPages
 from dashboards.console.pings import PingRoutes
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
@@ -82,6 +83,7 @@ class Console:
         app.on_response_prepare.append(_add_default_headers)
         renderer, histories = self._renderer, HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
+        PartPages(self._engine, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
         StatusPage(self._config, self._engine.get).add_routes(app.router)
         self._links.add_routes(app.router)

@@ -14,11 +14,13 @@ from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
+from cfa.services.parts.book import PartUptime, divided_services, part_uptimes
+from cfa.services.parts.reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.services.scattered import MAX_UNREAD_SECONDS
 from cfa.statistics.spans import Span
 from fivenines.analysis.frames import CountFrames, outage_frame
-from fivenines.analysis.uptime_frames import downtime_frame, steps_of, uptime_frame
+from fivenines.analysis.uptime_frames import downtime_frame, part_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -50,6 +52,14 @@ class Dataset:
         span, objective_of = self._exact_span(period, start, end), ReportTerms.of(self._records.config).objective_of
         steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
         return uptime_frame(_run(self._read_book(*span)), steps, objective_of, self.time_zone)
+
+    def parts(
+        self, period: str | None = None, *, start: Time | None = None, end: Time | None = None, every: str | None = None
+    ) -> pd.DataFrame:
+        """Return the figures of :meth:`uptime` for each tenant or route that had requests, worst first by service."""
+        span = self._exact_span(period, start, end)
+        steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
+        return part_frame(_run(self._read_parts(span, steps)), self.time_zone)
 
     def downtime(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
@@ -105,9 +115,21 @@ class Dataset:
             await read_shares(book, ledger, first, stop)
         return book
 
+    async def _read_parts(self, span: Span, steps: list[Span]) -> dict[float, list[PartUptime]]:
+        book = await self._read_book(*span)
+        services = divided_services(book.inventory)
+        by_start = {}
+        async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
+            for start, end in steps:
+                counts = await read_part_counts(ledger, book.inventory, services, start, min(end, book.at))
+                by_start[start] = list(part_uptimes(book, counts, (start, end)))
+        return by_start
+
     async def _fill(self, frames: CountFrames) -> None:
         async with self._records.open_ledger((frames.starts.start, frames.starts.stop)) as ledger:
-            async for totals in read_days(ledger, frames.kind, frames.starts.start, frames.starts.stop):
+            async for totals in read_days(
+                ledger, frames.kind, frames.starts.start, frames.starts.stop, parts=frames.parts
+            ):
                 frames.add(totals)
         if frames.is_report_totals and (counters := await self._records.read_counters(frames.starts)):
             frames.add(counters)

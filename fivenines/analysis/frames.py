@@ -14,6 +14,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import service_of_key
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DIMENSIONS = ("service", "check", "location", "table")
@@ -51,6 +52,7 @@ class CountFrames:
             raise ValueError(f"every cannot be {every!r}: choose from {', '.join(STEPS)}")
         self.starts, self._zone, self._every, self._inventory = starts, zone, every, inventory
         self.kind = "checks" if {"check", "location"}.intersection(self._by) else "tables"
+        self.parts: PartDetail = "all" if "table" in self._by else "large"
         self.is_report_totals = self.kind == "tables" and every is None
         self._store = ServiceCatalogue(inventory.services).store
         self._groups: dict[tuple[str | None, ...], int] = {}

@@ -7,6 +7,7 @@ import pandas as pd
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
+from cfa.services.parts.book import PartUptime
 from cfa.statistics.spans import Span
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 
@@ -20,6 +21,15 @@ UPTIME_COLUMNS = {
     "planned_seconds": "float64",
     "planned_downtime_seconds": "float64",
     "uptime_estimated": "bool",
+}
+PART_COLUMNS = {
+    "service": "string",
+    "label": "string",
+    "part": "string",
+    "objective": "float64",
+    "requests": "int64",
+    "failed_requests": "int64",
+    **UPTIME_COLUMNS,
 }
 DOWNTIME_COLUMNS = {
     "service": "string",
@@ -58,6 +68,14 @@ def uptime_frame(book: UptimeBook, steps: list[Span], objective_of: ObjectiveOf,
                 rows.append([start, service, objective, *(getattr(figures, name) for name in UPTIME_COLUMNS)])
     columns = {"start": "time", "service": "string", "objective": "float64"} | UPTIME_COLUMNS
     return typed_frame(rows, columns, zone).sort_values(["start", "service"], ignore_index=True)
+
+
+def part_frame(by_start: dict[float, list[PartUptime]], zone: str) -> pd.DataFrame:
+    """Return a row for each part and step."""
+    rows = [
+        [start, *(getattr(line, name) for name in PART_COLUMNS)] for start, lines in by_start.items() for line in lines
+    ]
+    return typed_frame(rows, {"start": "time"} | PART_COLUMNS, zone)
 
 
 def downtime_frame(book: UptimeBook, start: float, end: float, zone: str) -> pd.DataFrame:

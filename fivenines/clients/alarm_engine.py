@@ -24,6 +24,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_parts import Parts
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
@@ -114,6 +115,15 @@ class AlarmEngineClient:
     def service_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
+
+    def parts(self, service: str) -> Parts:
+        """Return a service's worst parts; raise :class:`RequestRejected` if it is unknown, or the engine too old."""
+        return msgspec.convert(self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/parts"), Parts)
+
+    def part_json(self, service: str, part: str) -> dict[str, Any]:
+        """Return ``GET /v1/services/NAME/part``; raise :class:`RequestRejected` if there is no such part."""
+        query = urllib.parse.urlencode({"part": part}, errors="replace")
+        return self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/part?{query}")
 
     def locations(self) -> Fleet:
         """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby or too old."""

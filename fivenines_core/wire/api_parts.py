@@ -53,7 +53,7 @@ class PartWithOutages(Part, frozen=True, kw_only=True):
 
 
 class Parts(msgspec.Struct, frozen=True, kw_only=True):
-    """A page of a service's parts, worst first.
+    """A page of a service's parts, worst first. ``label`` is empty if the service has no ``part`` setting.
 
     * ``computed_at``: the time of the figures; null while there are none yet. ``problem`` says why they are not renewed.
     * ``counts``: all parts but ``other``, by ``uptime_verdict``. ``summary`` says it in a sentence, with the worst.
@@ -63,7 +63,7 @@ class Parts(msgspec.Struct, frozen=True, kw_only=True):
 
     at: float
     service: str
-    label: str
+    label: str = ""
     computed_at: float | None = None
     problem: str | None = None
     counts: dict[str, int] = {}
@@ -72,3 +72,8 @@ class Parts(msgspec.Struct, frozen=True, kw_only=True):
     parts: list[Part] = []
     overflowing: list[str] = []
     warning: str | None = None
+
+    @property
+    def is_being_computed(self) -> bool:
+        """True if the first figures are on their way."""
+        return bool(self.label) and self.computed_at is None and self.problem is None

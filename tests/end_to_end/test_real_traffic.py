@@ -18,6 +18,7 @@ from typing import Any
 import aiohttp
 import pytest
 
+from fivenines import analysis
 from tests.end_to_end.conftest import start
 from tests.end_to_end.tenant_api import HEALTH, REQUESTS_PER_SECOND, TENANTS, TenantApi
 from tests.ports import free_port
@@ -54,6 +55,7 @@ class Fault:
         return self.name
 
 
+ONE_TENANT = Fault("smallest tenant 100 %", "billing", 111, 100, lambda api: api.fail(1.0, "elm"), tenant="elm")
 # Failures begin well over ten seconds apart, or they would share a page.
 COUNTED = [
     Fault("balancer drops 20 %", "gateway", 30, 120, TenantApi.drop_a_fifth, sources=("clients",), observed_until=210),
@@ -66,7 +68,7 @@ COUNTED = [
         severities=("page", "ticket"),
     ),
     Fault("5 % of real requests", "orders", 84, 180, lambda api: api.fail(0.05, *TENANTS)),
-    Fault("smallest tenant 100 %", "billing", 111, 100, lambda api: api.fail(1.0, "elm"), tenant="elm"),
+    ONE_TENANT,
     Fault(
         "bad version in az1", "photos", 138, 100, lambda api: api.deploy_bad_version("az1"), zone="az1", version="v2"
     ),
@@ -85,6 +87,7 @@ class Outcome:
 
     true_seconds: float
     charged_seconds: float
+    tenants_seconds: dict[str, float]
     messages: list[tuple[float, Body]] = field(repr=False)
 
     @property
@@ -141,7 +144,20 @@ class Trial:
                 for at, body in self.hook.posts[posts_before:]
                 if fault.service in title_of(body)
             ],
+            tenants_seconds=await self._downtime_of_tenants(fault.service),
         )
+
+    async def _downtime_of_tenants(self, service: str) -> dict[str, float]:
+        """Return each tenant's downtime since the trial began, once the engine has computed it afresh."""
+        asked_at = time.time()
+        async with asyncio.timeout(60):
+            while True:
+                url = f"http://127.0.0.1:{self.engine_port}/v1/services/{service}/parts"
+                async with aiohttp.request("GET", url) as response:
+                    body = await response.json()
+                if (body["computed_at"] or 0) >= asked_at:
+                    return {line["part"]: line["downtime_seconds"] for line in body["parts"] if line["part"] in TENANTS}
+                await asyncio.sleep(0.5)
 
     async def _downtime(self, service: str) -> float:
         """Return a service's downtime. It is unknown until the engine has read the ledger for the first time."""
@@ -181,6 +197,7 @@ def table_of(outcomes: dict[Fault, Outcome]) -> str:
         )
         figures = f"{outcome.true_seconds:>8.1f}{outcome.charged_seconds:>11.1f}{fault.seconds:>10}{lengths:>13}"
         lines.append(f"{fault.name:<24}{figures}  {announced}")
+        lines.append("    " + ", ".join(f"{name} {seconds:.1f} s" for name, seconds in outcome.tenants_seconds.items()))
     return "\n".join(lines)
 
 
@@ -191,8 +208,13 @@ def hook():
 
 
 @pytest.fixture(scope="module")
-def outcomes(tmp_path_factory, hook):
-    return asyncio.run(run_trial(tmp_path_factory.mktemp("traffic"), hook))
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("traffic")
+
+
+@pytest.fixture(scope="module")
+def outcomes(folder, hook):
+    return asyncio.run(run_trial(folder, hook))
 
 
 def test_the_sum_of_the_downtimes_is_within_a_tenth(outcomes, capsys):
@@ -207,6 +229,22 @@ def test_the_sum_of_the_downtimes_is_within_a_tenth(outcomes, capsys):
 @pytest.mark.parametrize("fault", FAULTS, ids=str)
 def test_the_downtime_is_within_a_fifth_or_two_seconds(outcomes, fault):
     assert outcomes[fault].charged_seconds == pytest.approx(outcomes[fault].true_seconds, rel=0.2, abs=2)
+
+
+def test_the_smallest_tenants_fault_is_charged_to_it_and_to_no_other(outcomes):
+    expected = dict.fromkeys(TENANTS, 0) | {"elm": pytest.approx(ONE_TENANT.seconds, rel=0.2)}
+    assert outcomes[ONE_TENANT].tenants_seconds == expected
+
+
+def test_only_the_smallest_tenant_misses_the_weeks_objective(outcomes, folder):
+    week = analysis.open(folder / "fivenines.yaml").parts(start=time.time() - 7 * 86_400)
+    missed = week[(week.service == ONE_TENANT.service) & (week.uptime_verdict == "missed")]
+    assert list(missed.part) == ["elm"]
+    assert missed.downtime_seconds.item() == pytest.approx(outcomes[ONE_TENANT].tenants_seconds["elm"], abs=1)
+
+
+def test_an_outage_that_all_sources_see_is_charged_once_to_each_tenant(outcomes):
+    assert outcomes[OUTAGE].tenants_seconds == pytest.approx(dict.fromkeys(TENANTS, OUTAGE.seconds), rel=0.2)
 
 
 @pytest.mark.parametrize("fault", ANNOUNCED, ids=str)

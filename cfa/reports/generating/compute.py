@@ -26,6 +26,7 @@ from cfa.reports.figures.aggregate import IntervalAggregator
 from cfa.reports.figures.summary import ReportBins
 from cfa.reports.figures.trend_counts import TrendCounts
 from cfa.reports.generating.build import ReportTerms, assemble_report
+from cfa.reports.generating.parts import separate_small_parts, with_parts
 from cfa.reports.generating.public import public_report
 from cfa.reports.generating.selection import SelectedLedger, select_incidents
 from cfa.reports.model.audience import OPERATORS, Audience
@@ -38,6 +39,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400
@@ -71,12 +73,13 @@ async def compute_report(
     aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
     if aggregator.rows and not audience.public:
         await _read_earlier_weeks(ledger, bins, book)
+        await separate_small_parts(ledger, bins, config.inventory)
     if counters is not None:
         bins.period_totals.add(counters)
     report = assemble_report(terms, aggregator, bins, incidents, book)
     is_provisional = report.provisional or (counters is not None and not counters.version.all())
     report = replace(report, title=audience.title, provisional=is_provisional)
-    return public_report(report) if audience.public else report
+    return public_report(report) if audience.public else await with_parts(report, book, ledger)
 
 
 async def _read_period(
@@ -86,7 +89,7 @@ async def _read_period(
     aggregator = IntervalAggregator(period.starts_until(book.at))
     bins = ReportBins(period, aggregator.starts.stop)
     for start, end in split(period.start, bins.until, chunk_seconds(book.inventory, "locations")):
-        cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
+        cells, tables = [await ledger.totals(kind, start, end, "large") for kind in ("cells", "tables")]
         aggregator.add_totals(cells, tables)
         aggregator.add_unobserved(await ledger.unobserved(start, end))
         bins.add(cells, tables)
@@ -104,14 +107,14 @@ async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, st
     """Add the services' sums by location to ``bins``, and return the latency histograms, which are part of those sums."""
     if bins.has_services:
         try:
-            by_location = await ledger.totals("locations", start, end)
+            by_location = await ledger.totals("locations", start, end, "large")
         except FeedUnavailable as error:
             if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this kind
                 raise
         else:
             bins.locations.add(by_location)
             return _latency_of(by_location)
-    return await ledger.totals("latency", start, end)
+    return await ledger.totals("latency", start, end, "large")
 
 
 def _latency_of(by_location: Totals) -> Totals:
@@ -139,14 +142,14 @@ async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, book: Upti
 
 
 async def read_days(
-    ledger: LedgerSource, kind: str, start: int, end: int, seconds: int = DAY_SECONDS
+    ledger: LedgerSource, kind: str, start: int, end: int, seconds: int = DAY_SECONDS, *, parts: PartDetail = "large"
 ) -> AsyncIterator[Totals]:
     """Yield the ledger's sums of ``[start, end)``, one UTC day or one part of it at a time."""
     days, reads = split(start, end, seconds), deque[asyncio.Task[Totals]]()
     try:
         for number in range(len(days)):
             for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
-                reads.append(asyncio.create_task(ledger.totals(kind, *day)))
+                reads.append(asyncio.create_task(ledger.totals(kind, *day, parts)))
             yield await reads.popleft()
     finally:
         for read in reads:

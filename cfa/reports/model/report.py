@@ -13,6 +13,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
+from cfa.services.parts.book import PartUptime
 from cfa.services.uptime import DowntimeRow, Uptime
 
 View = Literal["sla", "requests", "customer"]
@@ -320,6 +321,7 @@ class Report:
     * ``public``: it is for customers, and holds only what :mod:`cfa.reports.generating.public` names.
     * ``names_from_data``: names such as tenants, under which clients have sent counts. They are not shown as services.
     * ``sources``: the uptime by checks, servers and clients, for the services with real traffic.
+    * ``parts``: the uptime of each tenant or route, service by service, worst first.
     """
 
     region: str
@@ -360,6 +362,7 @@ class Report:
     public: bool = False
     names_from_data: tuple[str, ...] = ()
     sources: tuple[SourceHistory, ...] = ()
+    parts: tuple[PartUptime, ...] = ()
 
     @property
     def outages(self) -> list[Outage]:

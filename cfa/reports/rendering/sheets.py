@@ -23,6 +23,7 @@ from cfa.reports.model.report import (
     TotalLine,
 )
 from cfa.reports.model.trend_model import WeekTrend
+from cfa.services.parts.book import PartUptime
 
 TABLES: dict[str, tuple[str, type]] = {
     "totals": ("totals", TotalLine),
@@ -37,6 +38,7 @@ TABLES: dict[str, tuple[str, type]] = {
     "locations": ("locations", LocationLine),
     "uptime": ("uptime", ServiceUptime),
     "runs": ("runs", JobRuns),
+    "parts": ("parts", PartUptime),
 }
 """File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
 TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")

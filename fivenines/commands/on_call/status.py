@@ -15,10 +15,12 @@ from rich.live import Live
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected, first_readable_token
 from fivenines.clients.running import find_running
 from fivenines.commands.display.overview import render_locations, render_overview, render_service_detail
+from fivenines.commands.display.part_views import parts_lines, render_part
 from fivenines.commands.display.views import render_status
 from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
 from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
@@ -28,7 +30,10 @@ ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
 
 def status(
     service: Annotated[
-        str | None, typer.Argument(metavar="[SERVICE]", help="Show the details of this service.")
+        str | None,
+        typer.Argument(
+            metavar="[SERVICE[/PART]]", help="Show the details of this service, or the uptime of one tenant or route."
+        ),
     ] = None,
     detail: Annotated[
         bool, typer.Option("--detail", help="Show probe results by zone, and availability over every time window.")
@@ -48,16 +53,21 @@ def status(
     """
     if team and (service or detail):
         fail("fivenines status: --team shows an overview; leave out SERVICE and --detail.")
+    service, _, part = (service or "").partition("/")
+    if part and not service:
+        fail(f"fivenines status: name the service too, as in shop/{part}.")
     client, regions_screen = _connect(config, cfa)
     build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, team=team)
     if regions_screen and not (service or detail or team or cfa):
         build_screen = regions_screen
+    if part:
+        build_screen = partial(_render_part_screen, client, service, part)
     console = Console()
     try:
         if as_json:
-            body = _json_body(client, service, team)
-            print_json(body if team else body | {"by_location": msgspec.to_builtins(_by_location(client, service))})
-            raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
+            body, is_open = _part_json(client, service, part) if part else _json_body(client, service, team)
+            print_json(body)
+            raise typer.Exit(FINDING if is_open else 0)
         view, is_open = build_screen(console.width)
         if once or not console.is_terminal:
             console.print(view)
@@ -91,7 +101,8 @@ def render_screen(
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
-        return render_service_detail(row, _by_location(client, service), width), bool(row.incidents)
+        about_parts = parts_lines(_parts(client, service) if row.traffic else None)
+        return render_service_detail(row, _by_location(client, service), width, about_parts), bool(row.incidents)
     if team:
         overview = client.services(team)
         return render_overview(overview, width, fleet=_fleet(client)), bool(overview.incidents_open)
@@ -105,12 +116,35 @@ def render_screen(
     return screen, any(incident.state == "open" for incident in incidents)
 
 
-def _json_body(client: AlarmEngineClient, service: str | None, team: str) -> dict[str, Any]:
-    if service:
-        return client.service_json(service)
+def _json_body(client: AlarmEngineClient, service: str, team: str) -> tuple[dict[str, Any], bool]:
+    """Return what ``--json`` prints, and whether an incident is open."""
     if team:
-        return client.services_json(team)
-    return client.status_json()
+        body = client.services_json(team)
+        return body, bool(body["incidents_open"])
+    body = client.service_json(service) if service else client.status_json()
+    body["by_location"] = msgspec.to_builtins(_by_location(client, service))
+    if body.get("traffic"):
+        body["by_part"] = msgspec.to_builtins(_parts(client, service))
+    return body, bool(body["incidents" if service else "incidents_open"])
+
+
+def _render_part_screen(client: AlarmEngineClient, service: str, part: str, _width: int) -> tuple[RenderableType, bool]:
+    body, is_failing = _part_json(client, service, part)
+    return render_part(msgspec.convert(body, PartWithOutages)), is_failing
+
+
+def _part_json(client: AlarmEngineClient, service: str, part: str) -> tuple[dict[str, Any], bool]:
+    """Return a part's figures once the engine has computed them, and whether one of its outages goes on."""
+    while client.parts(service).is_being_computed:
+        time.sleep(0.5)
+    body = client.part_json(service, part)
+    return body, any(outage["is_ongoing"] for outage in body["outages"])
+
+
+def _parts(client: AlarmEngineClient, service: str) -> Parts | None:
+    with contextlib.suppress(RequestRejected):  # an older alarm engine
+        return client.parts(service)
+    return None
 
 
 def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:

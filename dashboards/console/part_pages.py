@@ -1,0 +1,50 @@
+"""The console's pages on the parts of a service, such as its tenants (shell)."""
+
+from urllib.parse import urlencode
+
+from aiohttp import web
+
+from dashboards.console.engine_client import AlarmEngineClient, NotFound
+from dashboards.console.pages import offset_param, text_param
+from dashboards.console.rendering import Renderer, View, segment
+from fivenines_core.wire.api_parts import Parts, PartWithOutages
+
+PAGE_SIZE = 50
+
+
+class PartPages:
+    """The list of a service's parts, and the page of one."""
+
+    def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
+        self._engine = engine
+        self._renderer = renderer
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Register both pages."""
+        router.add_get("/services/{name:[^/]+}/parts", self._renderer.handler(self._parts))
+        router.add_get("/services/{name:[^/]+}/part", self._renderer.handler(self._part))
+
+    async def _parts(self, request: web.Request) -> View:
+        offset = offset_param(request)
+        parts = await self._read_parts(request, q=text_param(request, "q"), offset=offset, limit=PAGE_SIZE)
+        return View("parts.html", {"parts": parts, "offset": offset, "size": PAGE_SIZE})
+
+    async def _part(self, request: web.Request) -> View:
+        name = request.query.get("part")
+        parts = await self._read_parts(request, limit=0)
+        if not name or parts.computed_at is None:
+            return await self._parts(request)  # it says why there are no figures, until an update brings them
+        path = f"/v1/services/{segment(parts.service)}/part?{urlencode({'part': name})}"
+        try:
+            part = await self._engine.read(path, PartWithOutages)
+        except NotFound as error:
+            text = f"{parts.service} has had no requests of the {parts.label} {name} in 30 days. {parts.warning or ''}"
+            raise NotFound(text.rstrip(". ")) from error
+        return View("part.html", {"part": part, "parts": parts, "now": part.at})
+
+    async def _read_parts(self, request: web.Request, **query: str | int) -> Parts:
+        service = request.match_info["name"]
+        parts = await self._engine.read(f"/v1/services/{segment(service)}/parts?{urlencode(query)}", Parts)
+        if not parts.label:
+            raise NotFound(f"{service} has no parts. Set part under its counters or its clients")
+        return parts

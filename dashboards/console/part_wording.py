@@ -1,0 +1,64 @@
+"""Word the figures of a service's parts, such as its tenants, for the console and the terminal (pure)."""
+
+from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.model.part_wording import plural_label
+from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
+
+CURRENT_SECONDS = 60.0
+"""Older figures are shown with their age."""
+
+
+def heading(parts: Parts) -> str:
+    """Return ``Tenants``."""
+    return plural_label(parts.label).capitalize()
+
+
+def summary(parts: Parts) -> str:
+    """Return the sentence on the parts that missed, or say why there is none."""
+    plural = plural_label(parts.label)
+    if parts.computed_at is None and parts.problem:
+        return f"The uptime of the {plural} is unknown: {parts.problem}."
+    if parts.computed_at is None:
+        return f"The uptime of the {plural} is being computed."
+    text = parts.summary or f"No {parts.label} has had requests"
+    age = parts.at - parts.computed_at
+    if parts.problem:
+        return f"{text} (as of {duration(age)} ago: {parts.problem})."
+    return f"{text} (as of {duration(age)} ago)." if age > CURRENT_SECONDS else f"{text}."
+
+
+def verdict(part: Part) -> str:
+    """Return ``met``, ``missed``, or why it is too early to say."""
+    if part.uptime is None:
+        return "unknown"
+    if part.uptime_verdict in ("met", "missed"):
+        return part.uptime_verdict
+    return f"watched for only {duration(part.watched_seconds)}"
+
+
+def allowance(part: Part) -> str:
+    """Return ``down 7 min 3 s, 1 min allowed``."""
+    if part.downtime_seconds is None:
+        return "not watched"
+    return f"down {duration(part.downtime_seconds)}, {duration(part.downtime_allowed_seconds or 0.0)} allowed"
+
+
+def cause(outage: PartOutage) -> str:
+    """Return ``5 % of requests failed for 1 h (servers and clients)``."""
+    if outage.kind == "estimated":
+        return "estimated from failed probes"
+    text = outage.summary or outage.kind
+    if "checks" not in outage.seen_by:
+        text += f" for {duration(outage.ended_at - outage.began_at)}"
+    text += f" ({join_names(outage.seen_by)})"
+    return f"{text}; still failing" if outage.is_ongoing else text
+
+
+def remaining_downtime(part: PartWithOutages, shown: int) -> str:
+    """Return the line that completes the downtime of the newest ``shown`` outages; empty if they have it all."""
+    seconds_by_kind = {
+        "earlier outages": part.earlier_seconds + sum(outage.downtime_seconds for outage in part.outages[shown:]),
+        "scattered failed requests": part.scattered_seconds,
+    }
+    rest = " and ".join(f"{duration(seconds)} in {kind}" for kind, seconds in seconds_by_kind.items() if round(seconds))
+    return f"and {rest}" if rest and part.outages else rest

@@ -1,0 +1,45 @@
+"""Render the parts of a service, such as its tenants, for ``fivenines status`` (pure)."""
+
+from collections.abc import Iterator
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from dashboards.console import part_wording, wording
+from fivenines_core.model.formatting import duration, percent
+from fivenines_core.model.plain_text import escape_for_terminal
+from fivenines_core.wire.api_parts import Parts, PartWithOutages
+
+MAX_OUTAGES = 15
+
+
+def parts_lines(parts: Parts | None) -> Iterator[Text]:
+    """Yield the line on the parts that missed the objective, and the warning that there are too many."""
+    if parts is None or not parts.label:
+        return
+    yield _line(part_wording.summary(parts), "red" if parts.counts.get("missed") else "")
+    if parts.warning:
+        yield _line(parts.warning, "yellow")
+
+
+def render_part(part: PartWithOutages) -> RenderableType:
+    """Render one part's figure, and the rows that add up to its downtime."""
+    uptime = "no data" if part.uptime is None else percent(part.uptime)
+    style = "bold red" if part.uptime_verdict == "missed" else "bold"
+    lines = [
+        _line(f"{part.service}/{part.part}   {uptime}   {part_wording.verdict(part)}", style),
+        _line(f"Objective: {part.objective * 100:.10g} % in 30 days; {part_wording.allowance(part)}."),
+    ]
+    for outage in reversed(part.outages[:MAX_OUTAGES]):
+        began = wording.minute(outage.began_at, part.time_zone)
+        lines.append(_line(f"  {began}   {duration(outage.downtime_seconds):<11}  {part_wording.cause(outage)}"))
+    if rest := part_wording.remaining_downtime(part, MAX_OUTAGES):
+        lines.append(_line(f"  {rest}"))
+    if part.planned_downtime_seconds:
+        lines.append(_line(f"Not counted: {duration(part.planned_downtime_seconds)} down during planned work."))
+    lines.append(_line(f"{part.failed_requests:,} of this {part.label}'s {part.requests:,} requests failed."))
+    return Group(*lines)
+
+
+def _line(text: str, style: str = "") -> Text:
+    return Text(escape_for_terminal(text.replace("\n", " ")), style)
