@@ -19,7 +19,7 @@ HEALTHY = [counts(interval, 1000, 0) for interval in range(24) for counts in (se
 
 async def book_of(rows=(), outages=(), **settings) -> UptimeBook:
     class Ledger:
-        async def totals(self, kind, start, end):
+        async def totals(self, kind, start, end, parts="all"):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
     book = UptimeBook(inventory_of(**settings), UptimeRecord(watched=WATCHED).with_outages(outages), END)

@@ -70,15 +70,15 @@ def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
 def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     """The line stops where nothing was measured, and an incident of no length still shows."""
     incidents = [
-        IncidentSpan(start=10, end=10, severity="ticket"),
-        IncidentSpan(start=75),
+        IncidentSpan(start=0, end=0, severity="ticket"),
+        IncidentSpan(start=80),
         IncidentSpan(start=-9, end=-1),
     ]
     graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=incidents), 0.99)
-    assert graph.lines == {"availability": "M0.0,0 12.5,0H25.0M50.0,0 62.5,0 87.5,75H100.0"}
+    assert graph.lines == {"availability": "M0.0,0H25.0M50.0,0H75.0V75H100.0"}
     assert graph.bands == [
         graphs.Band("unknown", 25, 25),
-        graphs.Band("warn", 9.6, 0.8),
+        graphs.Band("warn", 0, 0.8),
         graphs.Band("failing", 75, 25),
     ]
     assert graph.limit == 1

@@ -160,6 +160,7 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
     attached = {one.get_filename(): one.get_payload(decode=True) for one in mail.iter_attachments()}
     names = ("fivenines-2026-W43.html", "fivenines-2026-W43.xlsx")
     assert attached == {name: (site.folder / "out" / name).read_bytes() for name in names}
+    assert [one.get_content_charset() for one in mail.iter_attachments() if one.get_filename() == names[0]] == ["utf-8"]
 
 
 @pytest.mark.slow

@@ -19,7 +19,7 @@ JOB = JobStatus(state="ok", schedule="daily", grace_seconds=60, next_due_at=AT +
         (TIME | {"recovered_at": AT - 180}, "shop recovered"),
         (TIME | {"name": "x" * 90, "state": "maintenance", "since": AT - 900, "downtime_seconds": 3210}, "18 s over"),
         ({"has_uptime": True}, "ok – 99.9 % – –"),
-        ({}, "ok 50.0000 % 99.9 % 25 %"),
+        ({}, "ok 50.00 % 99.9 % 25 %"),
         ({"job": JOB, "job_only": True}, "6 of 7 on time"),
     ],
 )

@@ -20,7 +20,7 @@ from fivenines_core.wire.api_status import Status
         (0.999999, "99.9999 %"),
         (0.99999999, "99.9999 %"),
         (0.9999, "99.9900 %"),
-        (0.0, "0.0000 %"),
+        (0.0, "0 %"),
     ],
 )
 def test_a_ratio_is_never_rounded_up(ratio: float | None, shown: str) -> None:
