@@ -49,14 +49,14 @@ class Ledger:
     def __init__(self, collector: Collector, renames: Renames) -> None:
         self._collector, self._renames = collector, renames
 
-    async def totals(self, kind: str, start: float, end: float) -> Totals:
+    async def totals(self, kind: str, start: float, end: float, parts: str = "all") -> Totals:
         """Return the sums of the intervals that begin in that time."""
         entries = self._collector.entries
         if not entries or end < entries[0].received_at - 3600:  # the engine asks for each of the last 90 days
             return Totals.empty(kind)
         sums = defaultdict(Counter)
         for entry in entries:
-            for reading in entry.readings:
+            for reading in entry.expanded().readings:
                 sums[reading.series, interval_of(reading.at)].update(reading.counts)
         rows = [
             IntervalRow(series=self._renames.series(series), start=interval, version=0, counts=counts)
