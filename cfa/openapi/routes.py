@@ -137,6 +137,9 @@ ROUTES = (
         errors=(502,),
     ),
     Route(
+        "GET /v1/report/this-week", "Compute the page of this week so far", "text/html", {"team": str}, errors=(502,)
+    ),
+    Route(
         "GET /v1/report/incidents",
         "List incidents and blips with their `outages`",
         AnyObject,

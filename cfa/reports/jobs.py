@@ -1,6 +1,6 @@
 """Compute, publish or copy an availability report, as a low-priority child process of the alarm engine (shell).
 
-:mod:`cfa.reports.generating.job_process` starts this program. It passes the job's name (``as_json``, ``publish`` or ``copy``) as
+:mod:`cfa.reports.generating.job_process` starts this program. It passes the job's name (``as_json``, ``as_html``, ``publish`` or ``copy``) as
 the argument, and the job's parameters pickled on standard input.
 """
 
@@ -23,11 +23,13 @@ from cfa.reports.generating.order import Order
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
 from cfa.reports.rendering.layout import one_line_summary
-from cfa.reports.rendering.page import render_mail_body
+from cfa.reports.rendering.page import render, render_mail_body
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 NICENESS = 5
+DETAILED_SERVICES_MAX = 50
+"""A page on demand passes through the alarm engine's memory, so only the worst services get details."""
 
 
 async def _load_and_compute(order: Order) -> Report:
@@ -41,6 +43,12 @@ def as_json(order: Order, extra_fields: dict[str, object]) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
     report = asyncio.run(_load_and_compute(order))
     sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
+
+
+def as_html(order: Order) -> None:
+    """Print the report's page."""
+    report = asyncio.run(_load_and_compute(order))
+    sys.stdout.buffer.write(render(report, max_services=DETAILED_SERVICES_MAX).encode())
 
 
 def publish(order: Order, folder: Path) -> None:
@@ -101,7 +109,7 @@ def main(job: str) -> None:
     os.nice(NICENESS)
     gc.freeze()
     gc.set_threshold(20_000)  # a report builds many objects that live to its end
-    jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "publish": publish, "copy": copy}
+    jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "as_html": as_html, "publish": publish, "copy": copy}
     try:
         jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
     except FeedUnavailable as error:

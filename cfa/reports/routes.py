@@ -1,13 +1,15 @@
 """HTTP endpoints for availability reports: compute one on demand, or fetch those already written (shell)."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from math import inf
 
 from aiohttp import web
 
 from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
 from cfa.delivery.time_to_page import summary
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
@@ -31,7 +33,7 @@ class ReportsApi:
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
     async def compute_report(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of stored counts."""
+        """Serve ``GET /v1/report``."""
         wanted, scheduled = request.match_info.get("id"), {each.id: each for each in self._config.all_reports}
         if (report := scheduled.get(wanted) if wanted else self._config.default_report) is None:
             raise web.HTTPNotFound(
@@ -41,17 +43,40 @@ class ReportsApi:
             period = Period.parse(request.query.get("week", ""), report.time_zone)
         except ValueError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
+        store = self._store
+        async with self._ordering(report, period) as order:
+            extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
+            body = await run_in_child("as_json", order, {} if report.content else extra)
+        return web.Response(body=body, content_type="application/json")
+
+    async def this_week(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/report/this-week?team=``: the page of the running week, for all services or a team's."""
+        report = self._config.default_report
+        if team := request.query.get("team"):
+            teams = self._teams_with_services()
+            if team not in teams:
+                raise web.HTTPBadRequest(text="no such team owns a service: /v1/reports lists those that do")
+            services = tuple(self._config.inventory.services_of(team))
+            report = report.model_copy(update={"title": teams[team], "only": services})
+        async with self._ordering(report, Period.week_of(self._clock(), report.time_zone)) as order:
+            body = await run_in_child("as_html", order)
+        return web.Response(body=body, content_type="text/html", charset="utf-8")
+
+    @asynccontextmanager
+    async def _ordering(self, report: ReportConfig, period: Period) -> AsyncIterator[Order]:
+        """Yield the order for a report. Only one is computed at a time, because it reads weeks of stored counts."""
         if self._computing.locked():
             raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
         async with self._computing:
-            store, order = self._store, Order(self._config, report, period, self._clock())
-            order = await with_engine_state(order, store, self._uptime.record)
-            extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
+            order = Order(self._config, report, period, self._clock())
             try:
-                body = await run_in_child("as_json", order, {} if report.content else extra)
+                yield await with_engine_state(order, self._store, self._uptime.record)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
-        return web.Response(body=body, content_type="application/json")
+
+    def _teams_with_services(self) -> dict[str, str]:
+        inventory = self._config.inventory
+        return {team: title for team, title in inventory.teams.items() if inventory.services_of(team)}
 
     async def list_incidents(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/incidents?since=&until=``: all incidents of a span, in the report's form."""
@@ -70,7 +95,7 @@ class ReportsApi:
         """Serve ``GET /v1/reports``: the editions on disk, and when the next is due."""
         next_at = min((next_due_at(report, self._clock()) for report in self._config.all_reports), default=None)
         editions = await asyncio.to_thread(list_editions, self._config.reports_dir)
-        return json_response({"next_at": next_at, "reports": editions})
+        return json_response({"next_at": next_at, "reports": editions, "teams": self._teams_with_services()})
 
     async def get_file(self, request: web.Request) -> web.FileResponse:
         """Serve one file of an edition."""

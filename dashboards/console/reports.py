@@ -1,8 +1,11 @@
 """The console's report pages: list the availability reports, and stream their files from the alarm engine (shell)."""
 
+from urllib.parse import urlencode
+
+import msgspec
 from aiohttp import web
 
-from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
+from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
 from fivenines_core.wire.api_reports import Reports
 
@@ -19,13 +22,39 @@ class ReportPages:
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Register the routes for the list, a report's page and its files."""
+        """Register the routes for the list, the running week, a report's page and its files."""
         router.add_get("/reports", self._renderer.handler(self._list))
+        router.add_get("/reports/this-week", self._this_week, allow_head=False)
         router.add_get("/reports/{period}", self._file, allow_head=False)
         router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
 
     async def _list(self, _request: web.Request) -> View:
         return View("reports.html", {"found": await self._engine.read("/v1/reports", Reports)})
+
+    async def _this_week(self, request: web.Request) -> web.Response:
+        """Have the running week's report computed. Readers who ask for it at the same time share one computation."""
+        try:
+            path = await self._this_week_path(request.query.get("team"))
+        except Unavailable as error:
+            return self._respond(error_view(error, request), request)
+        response = await self._engine.get(path, DOWNLOAD_SECONDS)
+        if response.status != 200:
+            return self._respond(View("report_failed.html", {"reason": _failure_reason(response)}, 503), request)
+        headers = {"Content-Security-Policy": POLICY}
+        return web.Response(body=response.body, content_type="text/html", charset="utf-8", headers=headers)
+
+    async def _this_week_path(self, team: str | None) -> str:
+        """Return the engine's path for the running week. Raises :class:`Unavailable`, also at a standby."""
+        listed = await self._engine.read("/v1/reports", Reports)
+        if not team:
+            return "/v1/report/this-week"
+        if team not in listed.teams:
+            raise NotFound(f"No team {team} owns a service")
+        return f"/v1/report/this-week?{urlencode({'team': team})}"
+
+    def _respond(self, view: View, request: web.Request) -> web.Response:
+        text = self._renderer.render_text(view, request)
+        return web.Response(text=text, status=view.status, content_type="text/html")
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})
@@ -43,9 +72,7 @@ class ReportPages:
                     await response.write(chunk)
         except Unavailable as error:
             if not response.prepared:
-                view = error_view(error, request)
-                text = self._renderer.render_text(view, request)
-                return web.Response(text=text, status=view.status, content_type="text/html")
+                return self._respond(error_view(error, request), request)
             if request.transport:
                 request.transport.abort()  # so that a truncated file does not look complete
         return response
@@ -60,3 +87,10 @@ class ReportPages:
                 f"The report for {period} has no file {name}" if files else f"There is no report for {period}"
             )
         return f"reports/{segment(period)}/{segment(name)}"
+
+
+def _failure_reason(response: EngineResponse) -> str:
+    try:
+        return str(msgspec.json.decode(response.body, type=dict[str, object])["error"])
+    except (msgspec.DecodeError, KeyError):
+        return response.problem or f"HTTP {response.status}"

@@ -21,3 +21,5 @@ class Reports(msgspec.Struct, frozen=True, kw_only=True):
 
     next_at: float | None = None
     reports: list[Report] = []
+    teams: dict[str, str] = {}
+    """The title of each team that owns services, and so has a report of this week."""

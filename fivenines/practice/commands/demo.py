@@ -67,5 +67,6 @@ def _print_welcome(stack: Stack) -> None:
     typer.echo("  Next      cause an outage with a button in the console, or:")
     typer.echo(f"            fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
     typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
+    typer.echo("  Grafana   fivenines dashboards build     (writes the dashboards and their provisioning)")
     typer.echo(f"  Logs      {stack.config.state_dir / 'logs'}")
     typer.echo("  Stop      Ctrl-C\n")

@@ -3,22 +3,20 @@
 import asyncio
 import math
 import time
-from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 import jinja2
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from cfa.config.destinations import LOG_NAME, destinations_by_name
-from cluster.faults.fault import Fault
 from dashboards.console import app
 from dashboards.console.engine_client import AlarmEngineClient
 from dashboards.console.extension import Extension, FindUser, Guest
 from dashboards.console.visitors import check_origin
 from fivenines.config import Config
+from fivenines.practice.demo.buttons import Drill, shop_drills, store_drills
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
 from fivenines.practice.demo.sent_messages import sent_since
 from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
@@ -30,36 +28,7 @@ from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.people import User
 
 HERE = Path(__file__).parent
-DRILL_SECONDS = 45.0
-"""Long enough to read the page and acknowledge it."""
 PROXY_HEADERS = ("Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP")
-
-
-class Drill(NamedTuple):
-    """A button, what the panel says during and after its fault, and the call that causes it for some seconds."""
-
-    label: str
-    during: str
-    after: str
-    cause: Callable[[float], Awaitable[object]]
-
-
-def _drills(config: Config, control: ControlClient) -> dict[str, Drill]:
-    zone = config.cluster.zones[0]
-    return {
-        "zone": Drill(
-            "A zone loses power",
-            f"Zone {zone} has no power: its servers and canaries are off. The power returns",
-            f"Zone {zone} has power again.",
-            partial(control.add, Fault(kind="power_off", zone=zone)),
-        ),
-        "shop": Drill(
-            "The shop gets a bad deployment",
-            "The shop runs a broken version. It is rolled back",
-            "The shop has been rolled back.",
-            control.deploy_bad_shop,
-        ),
-    }
 
 
 class DrillPanel(Extension):
@@ -68,9 +37,9 @@ class DrillPanel(Extension):
     def __init__(self, config: Config, engine: AlarmEngineClient) -> None:
         super().__init__(engine)
         self._config, self._control = config, ControlClient(config.state_dir)
-        self._drills, self._shop_yaml = _drills(config, self._control), shop_yaml(config)
-        if not self._shop_yaml:
-            del self._drills["shop"]
+        self._shop_yaml = shop_yaml(config)
+        self._drills = shop_drills(self._control) if self._shop_yaml else {}
+        self._drills |= store_drills(self._control, config.cluster.zones[0])
         self._latest: Drill | None = None
         self._started_at, self._ends_at = time.time(), 0.0
         self._starting = asyncio.Lock()
@@ -96,6 +65,7 @@ class DrillPanel(Extension):
         cfa, incidents = self._config.cfa, await self._open_pages()
         url = destinations_by_name(cfa.destinations)[LOG_NAME].url
         log = Path(url.removeprefix("file://")) if url else cfa.data_dir / "pages.log"
+        messages = sent_since(log, self._started_at)
         return self._templates.get_template("panel.html").render(
             root=root,
             drills=self._drills,
@@ -103,8 +73,10 @@ class DrillPanel(Extension):
             is_busy=self._is_busy(incidents),
             is_flapping=any(map(_is_flapping, incidents)),
             seconds_left=self._seconds_left(),
-            messages=sent_since(log, self._started_at),
+            messages=messages,
+            unfolded=next((each for each in messages if each.first_line.startswith(("PAGE", "RESOLVED"))), None),
             console_url=f"{cfa.console_url.rstrip('/')}/",
+            shop=SERVICE,
             shop_yaml=self._shop_yaml,
         )
 
@@ -138,8 +110,8 @@ class DrillPanel(Extension):
             if await self._control.faults():
                 raise RequestRejected(409, "busy", "another fault is in force; see: fivenines fault list")
             started_at = time.time()
-            await drill.cause(DRILL_SECONDS)
-            self._latest, self._started_at, self._ends_at = drill, started_at, time.monotonic() + DRILL_SECONDS
+            await drill.cause(drill.seconds)
+            self._latest, self._started_at, self._ends_at = drill, started_at, time.monotonic() + drill.seconds
 
 
 async def run(config: Config) -> None:

@@ -3,7 +3,7 @@
 The stack is the bundled demo store with its monitoring, running as child processes on this machine. ``fivenines
 fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use the socket. It is a Unix socket that only its
 owner can open, and it speaks HTTP: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST
-/mitigations``, ``POST /shop/deployment``.
+/mitigations``, ``POST /shop/FAULT``.
 """
 
 import hashlib
@@ -21,6 +21,7 @@ from cluster.faults.fault import Fault
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.fault_routing import FaultRefused
 from fivenines.practice.demo.mitigation import MitigationRefused, Mitigations, Order
+from fivenines.practice.demo.shop_faults import ShopFault
 from fivenines_core.io.http_client import http_session
 
 MAX_SOCKET_PATH = 100
@@ -61,7 +62,7 @@ async def serve_control_socket(
             web.get("/faults", _list_handler(faults)),
             web.post("/faults", _add_handler(faults)),
             web.delete("/faults/{id}", _remove_handler(faults)),
-            web.post("/shop/deployment", _deploy_handler(faults)),
+            *(web.post(fault.path, _break_shop_handler(faults, fault)) for fault in ShopFault),
             web.get("/mitigations", _mitigations_handler(mitigations)),
             web.post("/mitigations", _mitigate_handler(mitigations)),
         ]
@@ -119,10 +120,10 @@ def _remove_handler(faults: FaultControl) -> Handler:
     return handle
 
 
-def _deploy_handler(faults: FaultControl) -> Handler:
+def _break_shop_handler(faults: FaultControl, fault: ShopFault) -> Handler:
     async def handle(request: web.Request) -> web.StreamResponse:
         try:
-            await faults.deploy_bad_shop(float((await request.json())["lasts"]))
+            await faults.break_shop(fault, float((await request.json())["lasts"]))
         except (FaultRefused, ValueError, KeyError, TypeError) as error:
             return web.json_response({"error": describe_error(error)}, status=422)
         return web.json_response({})
@@ -183,9 +184,9 @@ class ControlClient:
         """Remove a fault; raise :class:`ControlError` if it is not active."""
         return await self._call("DELETE", f"/faults/{fault_id}")
 
-    async def deploy_bad_shop(self, lasts: float) -> None:
+    async def break_shop(self, fault: ShopFault, lasts: float) -> None:
         """Break the shop for ``lasts`` seconds; raise :class:`ControlError` if it does not answer."""
-        await self._call("POST", "/shop/deployment", {"lasts": lasts})
+        await self._call("POST", fault.path, {"lasts": lasts})
 
     async def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
         if not self._path.exists():

@@ -18,6 +18,7 @@ from cluster.config.topology import Topology
 from cluster.faults.fault import Fault
 from fivenines.config import Config
 from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
+from fivenines.practice.demo.shop_faults import ShopFault
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.listening import listener_url
@@ -100,20 +101,20 @@ class FaultControl:
         logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
         return time.time()
 
-    async def deploy_bad_shop(self, lasts: float) -> None:
-        """Deploy the shop's broken version, and roll it back after ``lasts`` seconds; raise :class:`FaultRefused`."""
-        if earlier := self._timers.get("shop"):
+    async def break_shop(self, fault: ShopFault, lasts: float) -> None:
+        """Cause a fault of the shop, and end it after ``lasts`` seconds; raise :class:`FaultRefused`."""
+        if earlier := self._timers.get(fault):
             earlier.cancel()
-        self._timers["shop"] = asyncio.create_task(self._roll_back_shop(lasts))  # also if the response is lost
-        await self._call_shop("PUT")
+        self._timers[fault] = asyncio.create_task(self._mend_shop(fault, lasts))  # also if the response is lost
+        await self._call_shop("PUT", fault)
 
-    async def _roll_back_shop(self, after_seconds: float) -> None:
+    async def _mend_shop(self, fault: ShopFault, after_seconds: float) -> None:
         await asyncio.sleep(after_seconds)
-        with contextlib.suppress(FaultRefused):  # a shop that is down starts with its good version
-            await self._call_shop("DELETE")
+        with contextlib.suppress(FaultRefused):  # a shop that is down starts without faults
+            await self._call_shop("DELETE", fault)
 
-    async def _call_shop(self, method: str) -> None:
-        url = f"{listener_url(self._config.traffic.admin_host, self._config.traffic.admin_port)}/shop/deployment"
+    async def _call_shop(self, method: str, fault: ShopFault) -> None:
+        url = listener_url(self._config.traffic.admin_host, self._config.traffic.admin_port) + fault.path
         try:
             async with self._session() as session, session.request(method, url, raise_for_status=True):
                 pass

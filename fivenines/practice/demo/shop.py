@@ -1,10 +1,15 @@
-"""Serve the demo's web shop, which keeps its sessions in the bundled store, and run its recurring job (shell)."""
+"""Serve the demo's web shop, which keeps its sessions in the bundled store, and run its recurring job (shell).
+
+The checks log in at the server itself. The tenants ask for their products through a balancer, which to save a process
+is only a handler in front of the server's.
+"""
 
 import asyncio
 import contextlib
 import json
 import secrets
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -12,9 +17,13 @@ import aiohttp
 from aiohttp import web
 
 from fivenines.practice.demo.shop_config import TABLE
+from fivenines.practice.demo.shop_counter import RequestCounter
+from fivenines.practice.demo.shop_customers import TENANTS
+from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
 
 StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
-CUSTOMER_PATHS = ("/login", "/account")
+CUSTOMER_PATHS = ("/login", "/account", "/products")
+PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
 MAX_SESSIONS = 500
 """A new session overwrites the oldest, so the table does not grow."""
@@ -27,34 +36,63 @@ LOGIN_FORM = """<!doctype html><html lang="en"><title>Demo shop</title><h1>Demo 
 
 
 class Shop:
-    """The shop's pages, its deployed version and its job. ``visited`` is set by the first login."""
+    """The shop's pages, its faults and its job. ``visited`` is set by the first login."""
 
     def __init__(self, call: StoreCall) -> None:
         self._call = call
-        self._is_bad = False
+        self._faults: set[ShopFault] = set()
+        self._counter = RequestCounter("shop_requests_total", "code")
+        for tenant in TENANTS:
+            self._counter.declare(tenant, "200")
+        self._balanced_requests = 0
         self._logins = 0
         self.visited = asyncio.Event()
 
     def routes(self) -> list[web.RouteDef]:
-        """Return the routes for customers, and those that show, deploy and roll back the bad version."""
-        return [
+        """Return the routes for customers, the server's metrics, and those that show, cause and end each fault."""
+        routes = [
             web.get("/login", self._form),
             web.post("/login", self._log_in),
             web.get("/account", self._account),
-            *(web.route(method, "/shop/deployment", self._deployment) for method in ("GET", "PUT", "DELETE")),
+            web.get("/products", self._balance),
+            web.get("/metrics", self._counter.metrics),
         ]
+        for fault in ShopFault:
+            switch = partial(self._switch, fault)
+            routes += [web.route(method, fault.path, switch) for method in ("GET", "PUT", "DELETE")]
+        return routes
 
-    async def _deployment(self, request: web.Request) -> web.Response:
-        if request.method != "GET":
-            self._is_bad = request.method == "PUT"
-        return web.json_response({"version": "v2" if self._is_bad else "v1", "bad": self._is_bad})
+    async def _switch(self, fault: ShopFault, request: web.Request) -> web.Response:
+        if request.method == "PUT":
+            self._faults.add(fault)
+        elif request.method == "DELETE":
+            self._faults.discard(fault)
+        version = "v2" if ShopFault.DEPLOYMENT in self._faults else "v1"
+        return web.json_response({"version": version, "bad": fault in self._faults})
+
+    async def _balance(self, request: web.Request) -> web.Response:
+        """Pass a request on to the server, or drop it, so that the server never counts it."""
+        self._balanced_requests += 1
+        if ShopFault.BALANCER in self._faults and self._balanced_requests % DROPPED_ONE_IN == 0:
+            return web.Response(status=502, text="The balancer has dropped this request.")
+        return self._products(request.query.get("tenant", ""))
+
+    def _products(self, tenant: str) -> web.Response:
+        if tenant not in TENANTS:
+            return web.Response(status=404, text=f"Add ?tenant= with one of {', '.join(TENANTS)}.")
+        if ShopFault.TENANT in self._faults and tenant == BROKEN_TENANT:
+            response = web.Response(status=500, text=f"The catalogue of {tenant} cannot be read.")
+        else:
+            response = web.json_response({"tenant": tenant, "products": PRODUCTS})
+        self._counter.count(tenant, str(response.status))
+        return response
 
     async def _form(self, _request: web.Request) -> web.Response:
         return web.Response(text=LOGIN_FORM, content_type="text/html")
 
     async def _log_in(self, request: web.Request) -> web.Response:
         self.visited.set()
-        if self._is_bad:
+        if ShopFault.DEPLOYMENT in self._faults:
             return web.Response(status=500, text="shop v2: the login handler crashed")
         if dict(parse_qsl((await request.read()).decode(errors="replace"))) != CUSTOMER:
             return web.Response(status=403, text="Wrong user or password. Log in as canary, with the password demo.")

@@ -5,11 +5,21 @@ services:
     every: 5s
     within: 5s
     page_after: 15s
-    steps:  # a customer logs in
+    steps:  # the check logs in
       - post: http://127.0.0.1:8094/login
         form: {user: canary, password: demo}
       - get: /account
         expect: Hello canary
+    counters:  # what the server answered
+      scrape: http://127.0.0.1:8094/metrics
+      total: shop_requests_total
+      bad: code=~"5.."
+      part: tenant
+    clients:  # what the customers got
+      scrape: http://127.0.0.1:8094/app/metrics
+      total: app_requests_total
+      bad: outcome="failed"
+      part: tenant
     heartbeat:
       every: 30s
       grace: 2m

@@ -42,7 +42,7 @@ def _read(config: Config) -> str:
 
 
 def with_shop(config: Config) -> Config:
-    """Add the shop's check, job and alert settings. ``services`` stays empty, because that is what marks the demo."""
+    """Add the shop's check, counters, job and alert settings. ``services`` stays empty, because that is what marks the demo."""
     shop = Config.model_validate_json(json.dumps(expand_shorthand(yaml.safe_load(_read(config)))))
     canary, cfa = config.canary, config.cfa
     checks = (check.model_copy(update={"locations": canary.zones}) for check in shop.canary.checks)
@@ -52,4 +52,6 @@ def with_shop(config: Config) -> Config:
         "alerts": cfa.alerts.model_copy(update={"services": {**cfa.alerts.services, **shop.cfa.alerts.services}}),
     }
     canary = canary.model_copy(update={"checks": (*canary.checks, *checks)})
-    return config.model_copy(update={"canary": canary, "cfa": cfa.model_copy(update=added)})
+    counters = (*config.collector.service_counters, *shop.collector.service_counters)
+    collector = config.collector.model_copy(update={"service_counters": counters})
+    return config.model_copy(update={"canary": canary, "collector": collector, "cfa": cfa.model_copy(update=added)})

@@ -27,10 +27,12 @@ from fivenines.embedded import secrets
 from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency
 from fivenines.practice.demo.shop import CUSTOMER_PATHS, Shop
 from fivenines.practice.demo.shop_config import JOB_TOKEN, TABLE
+from fivenines.practice.demo.shop_customers import Customers
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
 from fivenines_core.io.responses import RequestRejected
+from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.observation import Outcome
 
 logger = logging.getLogger("traffic")
@@ -177,14 +179,14 @@ class _TrafficAdminApi:
         self._load_application = loader
         self._loads: dict[str, asyncio.Task[None]] = {}
 
-    def application(self, shop: Shop | None) -> web.Application:
+    def application(self, shop_routes: list[web.RouteDef]) -> web.Application:
         application = web.Application(client_max_size=64 * 1024, middlewares=[self._guard])
         application.add_routes(
             [
                 web.get("/ready", self._ready),
                 web.post("/faults", self._add),
                 web.delete("/faults/{id}", self._remove),
-                *(shop.routes() if shop else ()),
+                *shop_routes,
             ]
         )
         return application
@@ -238,15 +240,18 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
             AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
         )
         # Its logins come from canaries, so they must not count as customer traffic.
-        shop = Shop(SampleApplication(TABLE, config, session, None, seed=0).call) if console_url else None
+        shop = Shop(SampleApplication(TABLE, config, session, None, seed=0).call)
+        customers = Customers(session, listener_url(config.admin_host, config.admin_port))
+        shop_routes = [*shop.routes(), *customers.routes()] if console_url else []
         try:
             async with (
-                listening(admin.application(shop), config.admin_host, config.admin_port),
+                listening(admin.application(shop_routes), config.admin_host, config.admin_port),
                 asyncio.TaskGroup() as group,
             ):
-                if shop:
+                if console_url:
                     await shop.visited.wait()  # it starts before the store is ready, and the canaries after that
                     group.create_task(shop.run_job(session, f"{console_url}/ping/{JOB_TOKEN}"))
+                    group.create_task(customers.run())
                 await send_steady_traffic(config, applications)
                 await asyncio.Event().wait()
         finally:

@@ -5,6 +5,7 @@ from typing import Any
 
 from canary.config import CanaryConfig, EndpointConfig, PathHop
 from canary.schedule.plan import quick_cells
+from cfa.config import Objectives
 from cluster.config import ClusterConfig, Credential
 from cluster.config.topology import Topology
 from collector.config.customers import CustomersConfig
@@ -25,6 +26,8 @@ FRESH_CADENCE_SECONDS = 6.0
 One machine pays for both ends of every TLS handshake, and needs headroom for the extra probes during an outage. With
 three frequent operations, each host still opens a connection to each endpoint every two seconds.
 """
+STRICT_TABLE = "orders"
+STRICT_OBJECTIVE = 0.99999
 
 
 def store_config(config: Config, state_dir: Path) -> ClusterConfig:
@@ -59,7 +62,8 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
         "sla": "dynamodb",
     }
     configured = config.cfa.objectives
-    objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
+    table_objectives = _sample_objectives(config) | global_canaries.objectives(cluster) | configured.tables
+    objectives = configured.model_copy(update={"tables": table_objectives})
     cfa = fill_defaults(config.cfa, cfa_values).model_copy(update={"objectives": objectives})
     regions = {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
     console = fill_defaults(config.console, {"show_drills": True, **regions})
@@ -67,6 +71,13 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
     config = config.model_copy(update=sections)
     resolved = resolve_monitoring(with_shop(config) if shop else config, state_dir)
     return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})
+
+
+def _sample_objectives(config: Config) -> dict[str, float]:
+    """Give one sample table five nines, to show beside the others' four, unless the user has chosen a default."""
+    has_table = any(table.name == STRICT_TABLE for table in config.cluster.tables)
+    has_own_default = config.cfa.objectives.default != Objectives().default
+    return {STRICT_TABLE: STRICT_OBJECTIVE} if has_table and not has_own_default else {}
 
 
 def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:

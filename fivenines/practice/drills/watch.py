@@ -76,7 +76,9 @@ class AlarmWatcher:
 
 def holds_up_drills(incident: dict[str, Any]) -> bool:
     """Return whether drills wait for an incident to close. The shop's stays open for minutes after a second outage."""
-    return incident.get("scope") != {"service": SERVICE}
+    scope = incident.get("scope", {})
+    is_about_a_tenant = scope.get("table", "").startswith(f"{SERVICE}/")
+    return scope != {"service": SERVICE} and not is_about_a_tenant
 
 
 def count_failed_probes(status: dict[str, Any]) -> int:

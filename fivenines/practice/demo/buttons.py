@@ -1,0 +1,69 @@
+"""The drills that the buttons in the demo's console start (shell)."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import NamedTuple
+
+from cluster.faults.fault import Fault
+from fivenines.practice.demo.control import ControlClient
+from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
+
+PROBED_FAULT_SECONDS = 45.0
+"""Long enough to read the page and acknowledge it."""
+COUNTED_FAULT_SECONDS = 60.0
+"""Longer, because failing requests page only after about 40 s."""
+
+
+class Drill(NamedTuple):
+    """A button, what the panel says before, during and after its fault, and the call that causes it for ``seconds``."""
+
+    label: str
+    seen_by: str
+    during: str
+    after: str
+    seconds: float
+    cause: Callable[[float], Awaitable[object]]
+
+
+def shop_drills(control: ControlClient) -> dict[str, Drill]:
+    """Return the shop's drills by name, beginning with those that checks miss."""
+    return {
+        "tenant": Drill(
+            label="One customer's requests fail",
+            seen_by="Checks miss it. Servers and clients see it.",
+            during=f"Every request of the tenant {BROKEN_TENANT} fails, yet every check passes. It is mended",
+            after=f"The tenant {BROKEN_TENANT} is served again. An uptime checker would have seen nothing.",
+            seconds=COUNTED_FAULT_SECONDS,
+            cause=partial(control.break_shop, ShopFault.TENANT),
+        ),
+        "balancer": Drill(
+            label="The balancer drops requests",
+            seen_by="Checks and servers miss it. Only clients see it.",
+            during=f"One request in {DROPPED_ONE_IN} never reaches the server, which the checks call directly. It is mended",
+            after="The balancer works again. Neither the checks nor the server saw a failure.",
+            seconds=COUNTED_FAULT_SECONDS,
+            cause=partial(control.break_shop, ShopFault.BALANCER),
+        ),
+        "shop": Drill(
+            label="The shop gets a bad deployment",
+            seen_by="Checks see it before any customer does.",
+            during="The new version's login is broken, and only the checks have tried it. It is rolled back",
+            after="The shop has been rolled back.",
+            seconds=PROBED_FAULT_SECONDS,
+            cause=partial(control.break_shop, ShopFault.DEPLOYMENT),
+        ),
+    }
+
+
+def store_drills(control: ControlClient, zone: str) -> dict[str, Drill]:
+    """Return the store's drills by name."""
+    return {
+        "zone": Drill(
+            label="A zone loses power",
+            seen_by="The probes of the shop's database find the zone.",
+            during=f"Zone {zone} has no power: its servers and canaries are off. The power returns",
+            after=f"Zone {zone} has power again.",
+            seconds=PROBED_FAULT_SECONDS,
+            cause=partial(control.add, Fault(kind="power_off", zone=zone)),
+        )
+    }

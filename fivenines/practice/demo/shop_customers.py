@@ -1,0 +1,46 @@
+"""Play the customers of the demo's shop: an app that calls it through its balancer, and counts what it gets (shell)."""
+
+import asyncio
+
+import aiohttp
+from aiohttp import web
+
+from fivenines.practice.demo.shop_counter import RequestCounter
+
+TENANTS = {"acme": 4, "birch": 2, "cedar": 2, "dune": 1, "elm": 1}
+"""Each tenant's requests per second."""
+
+
+class Customers:
+    """The app of all tenants."""
+
+    def __init__(self, session: aiohttp.ClientSession, shop_url: str) -> None:
+        self._session = session
+        self._url = f"{shop_url}/products"
+        self._counter = RequestCounter("app_requests_total", "outcome")
+        for tenant in TENANTS:
+            self._counter.declare(tenant, "ok")
+
+    def routes(self) -> list[web.RouteDef]:
+        """Return the route of the app's metrics."""
+        return [web.get("/app/metrics", self._counter.metrics)]
+
+    async def run(self) -> None:
+        """Browse the shop until cancelled."""
+        while True:
+            await asyncio.gather(self.browse(), asyncio.sleep(1.0))
+
+    async def browse(self) -> None:
+        """Send one second's requests. Sent together, they cost less CPU than if each woke the process."""
+        for tenant, requests in TENANTS.items():
+            for _ in range(requests):
+                is_served = await self._is_served(tenant)
+                self._counter.count(tenant, "ok" if is_served else "failed")
+
+    async def _is_served(self, tenant: str) -> bool:
+        try:
+            async with self._session.get(self._url, params={"tenant": tenant}) as response:
+                await response.read()
+                return response.ok
+        except (aiohttp.ClientError, OSError):
+            return False
