@@ -6,6 +6,8 @@ from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.metrics import service_metrics
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.traffic.story import TrafficStory
+from tests.cfa.services.board_support import board_of
 
 
 def test_an_outage_is_exported_in_time() -> None:
@@ -19,3 +21,12 @@ def test_an_outage_is_exported_in_time() -> None:
     assert values["downtime_budget_remaining_ratio"] == pytest.approx(1 - 40 / 25.92)
     assert values["uptime_ratio1d"] == values["uptime_ratio30d"] == pytest.approx(0.5, abs=0.01)
     assert "uptime_estimated" not in values
+    assert "source_uptime_ratio30d" not in values
+
+
+def test_a_source_has_no_uptime_until_its_counts_are_read() -> None:
+    story = TrafficStory()
+    story.play(10)
+    families = {family.name: family for family in service_metrics(board_of(story.evaluator), {})}
+    samples = families["cfa_service_source_uptime_ratio"].samples
+    assert {(each.labels["source"], each.value) for each in samples} == {("checks", 1)}

@@ -7,6 +7,7 @@ from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.layout import build_headlines, verdicts
+from cfa.reports.rendering.page import render, render_mail_body
 from cfa.services.book import UptimeRecord
 from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
@@ -31,3 +32,17 @@ def test_a_tenant_gets_no_verdict_and_is_not_published():
     assert verdicts(report).startswith("shop missed its objective")
     assert (build_headlines(report), [trend.service for trend in report.trends.services]) == ([], ["shop"])
     assert b"birch" not in msgspec.json.encode(public_report(report))
+
+
+def test_the_sources_stand_side_by_side_except_for_customers():
+    rows = [counts(interval, 1000, 0) for interval in range(24) for counts in (servers, clients)]
+    report = report_of(rows, [outage("servers", 600, 636), outage("clients", 600, 672)])
+    page = render(report)
+    for text in (page, *render_mail_body(report, "")):
+        assert "Checks 100 % · servers 99.500 % · clients 99.000 %" in text
+    assert "Uptime by source over time" in page
+    assert 'id="sources"' not in render(public_report(report))
+
+
+def test_the_objective_is_stated_also_without_a_verdict():
+    assert "no verdict on 99.99 %: watched for only 2 hours" in render(public_report(report_of([])))
