@@ -237,7 +237,7 @@ def test_the_smallest_tenants_fault_is_charged_to_it_and_to_no_other(outcomes):
 
 
 def test_only_the_smallest_tenant_misses_the_weeks_objective(outcomes, folder):
-    week = analysis.open(folder / "fivenines.yaml").parts(start=time.time() - 7 * 86_400)
+    week = analysis.from_files(folder / ".fivenines").parts(start=time.time() - 7 * 86_400)
     missed = week[(week.service == ONE_TENANT.service) & (week.uptime_verdict == "missed")]
     assert list(missed.part) == ["elm"]
     assert missed.downtime_seconds.item() == pytest.approx(outcomes[ONE_TENANT].tenants_seconds["elm"], abs=1)

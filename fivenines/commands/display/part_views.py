@@ -6,8 +6,8 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from dashboards.console import part_wording, wording
+from fivenines.commands.display.views import escape_for_terminal
 from fivenines_core.model.formatting import duration, percent
-from fivenines_core.model.plain_text import escape_for_terminal
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 MAX_OUTAGES = 15

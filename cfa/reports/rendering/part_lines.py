@@ -1,0 +1,27 @@
+"""Word the verdicts on the parts of a report's services, such as their tenants (pure)."""
+
+from collections.abc import Collection, Iterator
+
+from cfa.reports.model.report import Report
+from cfa.services.parts.summary import summary_of
+
+MAX_SERVICES = 3
+
+
+def parts_line(report: Report, service: str) -> str:
+    """Return a line such as ``1 of 140 tenants missed: elm 97.1 %``; empty if the service has no parts."""
+    return summary_of([line for line in report.parts if line.service == service])
+
+
+def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the summary's lines on parts that missed, but not for the services that it has ``explained`` already.
+
+    A service may meet its objective while a small tenant is down for an hour.
+    """
+    missed = [line for line in report.parts if line.uptime_verdict == "missed" and line.service not in explained]
+    missed.sort(key=lambda line: line.downtime_budget_remaining or 0.0)
+    services = list(dict.fromkeys(line.service for line in missed))
+    for service in services[:MAX_SERVICES]:
+        yield f"Within {report.title_of(service)}", parts_line(report, service)
+    if more := services[MAX_SERVICES:]:
+        yield "Other services with parts that missed", f"{len(more):,}"
