@@ -52,7 +52,7 @@ class RollupFile:
             return {}
         return {hour: Revision(*revision) for hour, *revision in rows}
 
-    def read(self, detail: PartDetail, hour: int, revision: Revision) -> Table | None:
+    def read(self, detail: PartDetail, hour: int, revision: Revision) -> "Table | None":
         """Return an hour's dated table, or None unless it is stored and up to date."""
         query = "SELECT body, contents, sealed_at FROM hours JOIN rollups USING (hour) WHERE detail = ? AND hour = ?"
         for body, *stored in self._select(query, detail, hour):
