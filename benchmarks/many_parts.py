@@ -1,0 +1,164 @@
+"""The console, the weekly report and the disk with 10,000 tenants, in one service and in five.
+
+    python -m benchmarks.many_parts [FOLDER]    # with a folder, the ledgers are written there once and kept
+
+``fivenines up`` runs on the ledger of :mod:`benchmarks.many_parts_ledger`, and goes on scraping all tenants.
+``BENCH_ROWS`` selects the number of services, ``1`` or ``5``. ``BENCH_DAYS`` shortens the 30 days of the ledger, which
+always has the last whole week.
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from benchmarks.figures import Result
+from benchmarks.many_parts_ledger import REPLICAS, write_state
+from benchmarks.tenant_pages import COUNTER, Replica, serving
+from benchmarks.watching import selected
+from cfa.reports.model.period import Period
+from collector.queries.ledger import LedgerReader
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from tests.ports import free_port
+from tests.processes import cpu_seconds, memory_bytes, running
+from tests.site import site
+
+TENANTS = 10_000
+DAYS = float(os.environ.get("BENCH_DAYS", "30"))
+PAGE_VIEWS = 10
+FIVENINES = [sys.executable, "-m", "fivenines"]
+
+
+def prepare(state: Path, services: list[str]) -> dict[str, float]:
+    """Write the ledger, and roll it up as the collector would have done hour by hour."""
+    now = time.time()
+    since = min(interval_of(now - DAYS * 86_400), Period.last_week(now, "UTC").start)
+    starts = range(since, interval_of(now), INTERVAL_SECONDS)
+    write_state(state, services, TENANTS // len(services), starts)
+    before = time.process_time()
+    with contextlib.closing(LedgerReader(state / "collector")) as reader:
+        asyncio.run(reader.roll_up_parts())
+    days = len(starts) * INTERVAL_SECONDS / 86_400
+    size = sum(file.stat().st_size for file in (state / "collector").glob("*.db"))
+    return {
+        "days": days,
+        "roll_up_core_percent": (time.process_time() - before) / (days * 86_400) * 100,
+        "disk_mb_per_part_and_year": size / 1e6 / TENANTS / days * 365,
+    }
+
+
+def service_settings(tenants: int, stack: contextlib.ExitStack) -> dict[str, Any]:
+    """Start a service's site, replicas and balancer, and return its settings."""
+    balancer, *replicas = (stack.enter_context(serving(Replica(tenants, seed))) for seed in range(REPLICAS + 1))
+    counted = {"total": COUNTER, "bad": 'code=~"5.."', "part": "tenant", "parts_max": tenants}
+    return {
+        "objective": "99.99 %",
+        "checks": stack.enter_context(site()).url(),
+        "counters": {"scrape": replicas, **counted},
+        "clients": {"scrape": balancer, **counted},
+    }
+
+
+def get(port: int, path: str) -> bytes:
+    """Return the body of a page."""
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=120) as response:
+        return response.read()
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    """Wait for the running program."""
+    for _ in range(600):
+        with contextlib.suppress(OSError):
+            if condition():
+                return
+        time.sleep(1)
+    raise TimeoutError
+
+
+def measure_console(pid: int, engine: int, console: int) -> dict[str, float]:
+    """Return the cost of ranking the first service's tenants, and the times of its pages."""
+    wait_until(lambda: json.loads(get(engine, "/v1/services/service-0?limit=0"))["uptime"])
+    figures = {"before_ranking_mb": memory_bytes((pid,)) / 1e6}
+    before = cpu_seconds((pid,))
+    wait_until(lambda: json.loads(get(engine, "/v1/services/service-0/parts"))["computed_at"])
+    figures["first_ranking_cpu_s"] = cpu_seconds((pid,)) - before
+    for name, path in {"service": "", "search": "/parts?q=tenant-19", "tenant": "/part?part=tenant-1999"}.items():
+        seconds = []
+        cpu = 0.0
+        for _ in range(PAGE_VIEWS):
+            time.sleep(1)  # longer than the console keeps a page
+            began = time.monotonic()
+            before = cpu_seconds((pid,))
+            assert b"tenant-" in get(console, f"/services/service-0{path}")
+            seconds.append(time.monotonic() - began)
+            cpu += cpu_seconds((pid,)) - before
+        figures[f"{name}_page_median_s"] = statistics.median(seconds)
+        figures[f"{name}_page_max_s"] = max(seconds)
+        figures[f"{name}_page_cpu_s"] = cpu / PAGE_VIEWS
+    figures["engine_metrics_lines"] = get(engine, "/metrics").count(b"\n")
+    figures["after_pages_mb"] = memory_bytes((pid,)) / 1e6
+    return figures
+
+
+def measure_report(pid: int, folder: Path) -> dict[str, float]:
+    """Write last week's report. Its CPU is that of the command and of the running program together."""
+    week = Period.last_week(time.time(), "UTC").name
+    began = time.monotonic()
+    before = cpu_seconds((pid,))
+    arguments = ["report", "--week", week, "--format", "html,json,csv,xlsx", "--out", "report"]
+    command = subprocess.Popen([*FIVENINES, *arguments], cwd=folder, stdout=subprocess.DEVNULL)
+    _, command.returncode, usage = os.wait4(command.pid, 0)
+    figures = {
+        "report_s": time.monotonic() - began,
+        "report_cpu_s": usage.ru_utime + usage.ru_stime + cpu_seconds((pid,)) - before,
+        "report_peak_mb": usage.ru_maxrss * 1024 / 1e6,
+    }
+    report = json.loads((folder / "report" / f"fivenines-{week}.json").read_bytes())
+    assert len(report["parts"]) == TENANTS
+    return figures
+
+
+def measure(folder: Path, service_count: int) -> dict[str, float]:
+    """Return the figures for the tenants in so many services."""
+    services = [f"service-{number}" for number in range(service_count)]
+    state = folder / ".fivenines"
+    figures = {} if state.exists() else prepare(state, services)
+    with contextlib.ExitStack() as stack:
+        ports = {component: free_port() for component in ("collector", "cfa", "console")}
+        config = {
+            "services": {name: service_settings(TENANTS // service_count, stack) for name in services},
+            "canary": {"admin_ports": {"local": free_port()}},
+            **{component: {"port": port} for component, port in ports.items()},
+        }
+        path = folder / "fivenines.yaml"
+        path.write_text(json.dumps(config), encoding="utf-8")
+        pid = stack.enter_context(running([*FIVENINES, "up", "--quiet", "--config", str(path)], folder / "log"))
+        return figures | measure_console(pid, ports["cfa"], ports["console"]) | measure_report(pid, folder)
+
+
+def measure_rows(root: Path) -> Result:
+    """Measure the selected rows."""
+    figures = {}
+    for row in selected("BENCH_ROWS", ["1", "5"]):
+        figures |= {f"{name}_{row}": value for name, value in measure(root / row, int(row)).items()}
+    goal = "nothing: the goal is a page in a second, and a report in a minute and 1 GB"
+    return Result(name="many-parts", figures=figures, ratio=None, against=goal)
+
+
+def run() -> Result:
+    """Write the ledgers into a temporary folder, and measure."""
+    with tempfile.TemporaryDirectory(prefix="fivenines-parts-") as folder:
+        return measure_rows(Path(folder))
+
+
+if __name__ == "__main__":
+    print((measure_rows(Path(sys.argv[1]).absolute()) if sys.argv[1:] else run()).figures)

@@ -1,0 +1,94 @@
+"""Write the ledger and the outages of services with thousands of tenants, for :mod:`benchmarks.many_parts`.
+
+Three replicas and one balancer count every tenant in every interval, at a request a second. One request in 20,000
+fails. Each service has a blip a day, and once a week a tenth of all requests fail for five minutes. Packing an interval
+is slow, so a few dozen different ones repeat.
+"""
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+
+from cfa.detectors.checks.record import RecordedOutage
+from cfa.state.database import Commit, StateStore
+from cfa.statistics.spans import Stretch
+from collector.ledger import columns
+from collector.ledger.ledger import Ledger
+from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
+
+REPLICAS = 3
+DIFFERENT_INTERVALS = 41
+INTERVALS_A_DAY = 288
+USUAL_SHARE = 0.00005
+OUTAGE_SHARE = 0.1
+NAMED_TENANTS = 256
+
+
+def all_series(services: list[str], tenants: int) -> Iterator[Series]:
+    """Yield the series of each replica, then those of the balancer, and then those of the checks."""
+    check = OperationClass.CHECK
+    for host, vantage in enumerate([*[Vantage.SERVER] * REPLICAS, Vantage.CUSTOMER]):
+        for name in services:
+            for tenant in range(tenants):
+                table = f"{name}/tenant-{tenant}"
+                yield Series(vantage=vantage, host=f"{name}/{host}", zone="", operation=check, table=table)
+    for name in services:
+        yield Series(vantage=Vantage.CANARY, host="canary", zone="local", operation=check, table=name, endpoint=name)
+
+
+def interval(service_count: int, tenants: int, failed_share: float, seed: int) -> columns.Table:
+    """Return the counts of one interval."""
+    dice = np.random.default_rng(seed)
+    part_count = service_count * tenants
+    table = np.zeros((columns.COLUMNS, (REPLICAS + 1) * part_count + service_count), np.int64)
+    table[0] = np.arange(table.shape[1]) + 1
+    shares = {Outcome.SUCCESS: 1 - failed_share, Outcome.SERVER_FAULT: failed_share, Outcome.CUSTOMER_FAULT: 0.01}
+    for outcome, share in shares.items():
+        at_replicas = dice.poisson(100 * share, (REPLICAS, part_count))
+        probes = np.full(service_count, 150 if outcome is Outcome.SUCCESS else 0)
+        table[2 + OUTCOMES.index(outcome)] = np.concatenate([*at_replicas, at_replicas.sum(axis=0), probes])
+    return table
+
+
+def outages_of(service: str, starts: range) -> Iterator[RecordedOutage]:
+    """Yield a service's records."""
+    for at in starts[10::INTERVALS_A_DAY]:
+        stretches = (Stretch(at, at + 3),)
+        yield RecordedOutage(id=f"{at} {service}", service=service, started_at=at, stretches=stretches, is_blip=True)
+    for at in outage_starts(starts):
+        stretches = tuple(Stretch(minute, minute + 60, OUTAGE_SHARE) for minute in range(at, at + 300, 60))
+        parts = {f"tenant-{tenant}": stretches for tenant in range(NAMED_TENANTS)}
+        for source in ("servers", "clients"):
+            name = f"{at} {source} {service}"
+            yield RecordedOutage(
+                id=name, service=service, started_at=at, stretches=stretches, source=source, parts=parts
+            )
+
+
+def outage_starts(starts: range) -> range:
+    """Return the intervals with an outage."""
+    return starts[100 :: 7 * INTERVALS_A_DAY]
+
+
+def write_state(state: Path, services: list[str], tenants: int, starts: range) -> None:
+    """Write these intervals into a state folder, as sealing does."""
+    with contextlib.closing(Ledger(state / "collector")) as ledger, ledger.transaction() as database:
+        registry = SeriesRegistry(database)
+        registry.intern_all(all_series(services, tenants))
+
+        def packed(failed_share: float, seed: int) -> tuple[bytes, bytes]:
+            table = interval(len(services), tenants, failed_share, seed)
+            return columns.pack_table(columns.regroup(table, registry.map_to_summary_ids())), columns.pack_table(table)
+
+        usual = [packed(USUAL_SHARE, seed) for seed in range(DIFFERENT_INTERVALS)]
+        for number, at in enumerate(starts):
+            bodies = packed(OUTAGE_SHARE, at) if at in outage_starts(starts) else usual[number % len(usual)]
+            database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
+    with StateStore(state / "cfa" / "cfa.sqlite") as store:
+        outages = tuple(outage for service in services for outage in outages_of(service, starts))
+        store.apply(Commit(outages=outages), starts.stop)

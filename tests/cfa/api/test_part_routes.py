@@ -1,0 +1,129 @@
+"""A tenant has the same figure in the API, the console, the terminal, the report and the data frames."""
+
+import asyncio
+import csv
+import json
+import time
+from urllib.parse import quote
+
+import aiohttp
+import pytest
+from typer.testing import CliRunner
+
+from cfa.reports.generating.collectors import open_collectors
+from cfa.reports.generating.compute import compute_report
+from cfa.reports.model.audience import Audience
+from cfa.reports.model.period import Period
+from cfa.reports.rendering.page import render
+from cfa.reports.rendering.sheets import write_csv
+from dashboards.config import ConsoleConfig
+from dashboards.console import app
+from fivenines import analysis, cli
+from fivenines.clients.records import Records
+from fivenines_core.model.inventory import Inventory, MonitoredService
+from tests.cfa.api.running_engine import collector, engine
+from tests.cfa.process_support import config_for, get
+from tests.cfa.shell_world import eventually, running
+from tests.collector.tenant_ledger import ODD_NAME, REQUESTS_PER_ZONE, write_tenants
+from tests.dashboards.console.page_support import text_of
+from tests.ports import free_port
+
+pytestmark = pytest.mark.slow
+
+SHOP = MonitoredService(name="shop", objective=0.99999, part_labels={"servers": "tenant"})
+INVENTORY = Inventory({"shop": SHOP, "mail": MonitoredService(name="mail", objective=0.999)})
+DAY = Period.parse(time.strftime("%Y-%m-%d", time.gmtime(time.time() - 86_400)))
+SUMMARY = "1 of 212 tenants missed: t7 96.2 %"
+
+
+@pytest.fixture
+async def config(tmp_path):
+    write_tenants(tmp_path / "ledger", DAY.start)
+    async with collector(tmp_path / "ledger") as client:
+        yield config_for(tmp_path, client.base).model_copy(update={"inventory": INVENTORY})
+
+
+async def listed(config, query=""):
+    async def is_done():
+        _, body = await get(config, "/v1/services/shop/parts")
+        return body["computed_at"] or body["problem"]
+
+    await eventually(is_done, 60)
+    return (await get(config, f"/v1/services/shop/parts?{query}"))[1]
+
+
+async def status(config, *arguments):
+    return await asyncio.to_thread(
+        CliRunner().invoke, cli.app, ["status", *arguments, "--cfa", f"127.0.0.1:{config.port}"]
+    )
+
+
+async def test_the_api_lists_the_worst_first_with_search_and_pages(config):
+    async with engine(config):
+        body = await listed(config, "limit=1")
+        assert (body["summary"], body["total"]) == (SUMMARY, 213)
+        assert [(each["part"], each["downtime_seconds"], each["requests"]) for each in body["parts"]] == [
+            ("t7", 150, 1300)
+        ]
+        assert [each["part"] for each in (await listed(config, "q=T7&offset=1&limit=2"))["parts"]] == ["t70", "t71"]
+        assert (await get(config, "/v1/services/mail/parts"))[1]["label"] == ""
+        for path, code in {"none/parts": 404, "mail/part?part=small": 404, "shop/part": 400}.items():
+            assert (await get(config, f"/v1/services/{path}"))[0] == code
+
+
+async def test_status_shows_a_tenant_and_never_calls_a_misspelt_one_healthy(config):
+    async with engine(config):
+        shown = (await status(config, "shop/t7")).output
+        assert "shop/t7   96.2 %   missed" in shown
+        assert "2 min 30 s in scattered failed requests" in shown
+        assert json.loads((await status(config, f"shop/{ODD_NAME}", "--json")).stdout)["part"] == ODD_NAME
+        misspelt = await status(config, "shop/larg")
+        assert misspelt.exit_code == 2
+        assert "try large" in misspelt.output
+
+
+async def test_the_console_links_to_a_tenant_of_any_name(config):
+    settings = ConsoleConfig(port=free_port(), cfa=f"http://127.0.0.1:{config.port}")
+    ready = asyncio.Event()
+    async with engine(config), running(app.run(settings, ready)), aiohttp.ClientSession() as session:
+        await ready.wait()
+        await listed(config)
+        link = f"services/shop/part?part={quote(ODD_NAME, safe='')}"
+        paths = ("services/shop/parts", link, "services/shop/part?part=t7")
+        listing, odd, worst = [
+            await (await session.get(f"http://127.0.0.1:{settings.port}/{path}")).text() for path in paths
+        ]
+    assert SUMMARY in text_of(listing)
+    assert link in listing
+    assert "=a/../&lt;b&gt;" in odd
+    assert "down 2 min 30 s, 26 s allowed" in text_of(worst)
+
+
+async def test_without_the_ledger_no_tenant_has_a_figure(tmp_path):
+    config = config_for(tmp_path, f"http://127.0.0.1:{free_port()}").model_copy(update={"inventory": INVENTORY})
+    async with engine(config):
+        body = await listed(config)
+        assert (body["computed_at"], body["summary"], body["parts"]) == (None, "", [])
+        assert "counts cannot be read" in (await status(config, "shop/t7")).output
+
+
+async def test_the_report_has_every_tenant_and_the_public_one_has_none(config, tmp_path):
+    async with open_collectors(config) as ledgers:
+        report = await compute_report(config, DAY, ledgers, (), time.time())
+        audience = Audience(services=("shop",), public=True)
+        public = await compute_report(config, DAY, ledgers, (), time.time(), audience=audience)
+    assert SUMMARY in text_of(render(report))
+    assert "t7" not in repr(public)
+    totals = {line.scope: line.n for line in report.totals if line.scope_kind == "part"}
+    assert totals == {name: 13 * 2 * requests for name, requests in REQUESTS_PER_ZONE.items()}
+    assert {each.scope for each in report.figures if "/" in each.scope} == {"mail/large", "mail/small"}
+    list(write_csv(report, tmp_path / "day"))
+    worst, odd, *_ = csv.DictReader((tmp_path / "day-parts.csv").read_text("utf-8-sig").splitlines())
+    assert (worst["part"], worst["downtime_seconds"], worst["uptime_verdict"]) == ("t7", "150.0", "missed")
+    assert odd["part"] == f"'{ODD_NAME}"
+
+
+async def test_the_data_frame_has_a_row_for_each_tenant_and_day_with_requests(config):
+    data = analysis.Dataset(Records(config))
+    frame = await asyncio.to_thread(data.parts, start=DAY.start - 86_400, end=DAY.end, every="day")
+    assert (len(frame), frame.part[0], frame.downtime_seconds.sum()) == (213, "t7", 150)

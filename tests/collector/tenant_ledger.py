@@ -1,0 +1,40 @@
+"""A ledger with thirteen sealed intervals, in which shop has too many tenants to keep apart, and mail has two."""
+
+import contextlib
+from pathlib import Path
+
+from collector.ledger import columns
+from collector.ledger.ledger import Ledger
+from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.counts import count_vector_of
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
+
+HOUR = 1_764_158_400
+TENANTS = 210
+ODD_NAME = '=a/../<b>"é" & c'
+REQUESTS_PER_ZONE = {f"shop/t{number}": 50 for number in range(TENANTS)} | {
+    f"shop/{ODD_NAME}": 50,
+    "shop/large": 100_000,
+    "shop/other": 1,
+    "mail/large": 1_000,
+    "mail/small": 1,
+}
+
+
+def write_tenants(folder: Path, hour: int = HOUR) -> None:
+    """Write the ledger. In its third interval, the tenant t7 fails in one of two zones."""
+    with contextlib.closing(Ledger(folder)) as ledger, ledger.transaction() as database:
+        registry = SeriesRegistry(database)
+
+        def row(table: str, zone: str, outcome: Outcome) -> tuple:
+            series = Series(vantage=Vantage.SERVER, host=zone, zone=zone, operation=OperationClass.CHECK, table=table)
+            reading = Reading(series=series, at=hour, counts={outcome: REQUESTS_PER_ZONE[table]})
+            return (registry.intern(series), 0), count_vector_of(reading)
+
+        healthy = dict(row(table, zone, Outcome.SUCCESS) for table in REQUESTS_PER_ZONE for zone in ("az1", "az2"))
+        bodies = [columns.pack(healthy)] * 13
+        bodies[2] = columns.pack(healthy | dict([row("shop/t7", "az1", Outcome.SERVER_FAULT)]))
+        for number, body in enumerate(bodies):
+            start = hour + 300 * number
+            database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (start, start + 900, body, body))
