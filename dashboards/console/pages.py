@@ -17,6 +17,7 @@ from dashboards.console.incident import narrowed
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mutes
+from fivenines_core.wire.api_parts import Parts
 from fivenines_core.wire.api_services import Service, ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.by_location import ByLocation
@@ -27,6 +28,7 @@ SEARCH_LENGTH_MAX = 200
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 HOME_TABLES = 24
 SERVICE_PARTS = 200
+WORST_PARTS = 6
 SEARCH_WAIT_SECONDS = 0.05
 """A search shows its rows at once, and their graphs with the next update."""
 LAST_DAY, DAYS = HistoryQuery("1d"), HistoryQuery("90d")
@@ -60,9 +62,9 @@ class OperatorPages:
 
     async def _services(self, request: web.Request) -> View:
         search, state, offset = (
-            _text_param(request, "q"),
+            text_param(request, "q"),
             _choice_param(request, "state", overview.STATES),
-            _offset_param(request),
+            offset_param(request),
         )
         team = await self._team(request)
         is_first_screen = not (search or state or team or "offset" in request.query)
@@ -90,7 +92,7 @@ class OperatorPages:
         return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
 
     async def _team(self, request: web.Request) -> str:
-        team = _text_param(request, "team")
+        team = text_param(request, "team")
         if team and team not in (await self._read(f"/v1/services?{_encode_query()}", Services)).teams:
             raise NotFound(f"No team is called {team}")
         return team
@@ -119,16 +121,21 @@ class OperatorPages:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
         service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", ServiceDetail)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
-        past, series, days, figures = await asyncio.gather(
+        past, series, days, figures, parts = await asyncio.gather(
             self._read(f"/v1/incidents?{past_query}", Incidents),
             self._histories.get([name], HistoryQuery(span, by_location=True)),
             self._histories.get([name], DAYS),
             self._by_location(name, span),
+            self._worst_parts(service),
         )
         graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
-        return View(
-            "service.html", {"service": service, "now": service.at, "past": past, "by_location": figures, **graphs}
-        )
+        values = {"service": service, "now": service.at, "past": past, "by_location": figures, "parts": parts}
+        return View("service.html", {**values, **graphs})
+
+    async def _worst_parts(self, service: Service) -> Parts | None:
+        if not service.traffic:
+            return None
+        return await self._read_optional(f"/v1/services/{segment(service.name)}/parts?limit={WORST_PARTS}", Parts)
 
     async def _incidents(self, request: web.Request) -> View:
         days = _choice_param(request, "days", ("1", "7", "30", "90"))
@@ -137,12 +144,12 @@ class OperatorPages:
             severity=_choice_param(request, "severity", ("page", "ticket", "watch")),
             blips="only" if request.query.get("severity") == "blip" else "exclude",
             since=_days_ago(int(days)) if days else 0,
-            q=_text_param(request, "q"),
-            service=_text_param(request, "service"),
-            offset=_offset_param(request),
+            q=text_param(request, "q"),
+            service=text_param(request, "service"),
+            offset=offset_param(request),
         )
         response = await self._read(f"/v1/incidents?{query}", Incidents)
-        return View("incidents.html", {"found": response, "offset": _offset_param(request), "size": PAGE_SIZE})
+        return View("incidents.html", {"found": response, "offset": offset_param(request), "size": PAGE_SIZE})
 
     async def _incident(self, request: web.Request) -> View:
         incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
@@ -210,7 +217,8 @@ def _encode_query(**values: str | float) -> str:
     return urlencode({"limit": PAGE_SIZE, **{name: value for name, value in values.items() if value}})
 
 
-def _text_param(request: web.Request, name: str) -> str:
+def text_param(request: web.Request, name: str) -> str:
+    """Return the text of a search field."""
     return request.query.get(name, "").strip()[:SEARCH_LENGTH_MAX]
 
 
@@ -219,8 +227,9 @@ def _choice_param(request: web.Request, name: str, choices: Collection[str]) -> 
     return request.query[name] if request.query.get(name) in choices else ""
 
 
-def _offset_param(request: web.Request) -> int:
-    text = _text_param(request, "offset")
+def offset_param(request: web.Request) -> int:
+    """Return the number of rows before the requested page of a list."""
+    text = text_param(request, "offset")
     return int(text) if text.isdecimal() and len(text) < 8 else 0
 
 

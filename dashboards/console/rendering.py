@@ -21,7 +21,18 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
-from dashboards.console import graphs, incident, jobs, locations, matrix, overview, service_detail, sources, wording
+from dashboards.console import (
+    graphs,
+    incident,
+    jobs,
+    locations,
+    matrix,
+    overview,
+    part_wording,
+    service_detail,
+    sources,
+    wording,
+)
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.extension import Extension
 from fivenines_core.io.process_metrics import VERSION
@@ -87,7 +98,8 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"sources": sources, "config": self._config, "version": VERSION, "panel": ""}
+        templates.globals |= {"sources": sources, "part_words": part_wording}
+        templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates
 

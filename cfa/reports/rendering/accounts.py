@@ -10,6 +10,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
+from cfa.reports.rendering.part_lines import parts_line
 from fivenines_core.model.formatting import join_names
 
 _WITHOUT_RECORD = {"estimated": "estimated from failed probes", "counted": "requests failed"}
@@ -38,6 +39,8 @@ class Account:
     scattered_seconds: int
     others: Sequence[tuple[ReportedIncident, Outage]]
     sources: Sequence[SourceHistory]
+    by_part: str = ""
+    """The line on its tenants or routes, if it has any."""
 
     @property
     def by_source(self) -> str:
@@ -86,7 +89,18 @@ def build_accounts(report: Report) -> list[Account]:
         outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
         blips = [whole for row, whole in pairs if row.kind == "blip"]
         name = line.service
-        accounts.append(Account(report.title_of(name), line, outages, blips, scattered, others[name], sources[name]))
+        accounts.append(
+            Account(
+                report.title_of(name),
+                line,
+                outages,
+                blips,
+                scattered,
+                others[name],
+                sources[name],
+                by_part=parts_line(report, line.service),
+            )
+        )
     return accounts
 
 

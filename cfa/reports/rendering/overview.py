@@ -8,6 +8,7 @@ from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.heartbeats import job_lines
+from cfa.reports.rendering.part_lines import missed_parts_lines
 
 MAX_EXPLAINED, MAX_ROWS, MAX_NAMES, MAX_PHRASES = 3, 4, 8, 3
 """What fits a phone's screen: the services with rows, their rows together, and the items of a line."""
@@ -41,6 +42,7 @@ def build_overview(report: Report, accounts: Sequence[Account]) -> Overview:
         ("Also missed", _some(map(_mention, missed[MAX_EXPLAINED:]))),
         ("Met", _some((one.title for one in current if one.line.uptime_verdict == "met"), MAX_NAMES)),
         *_unjudged(current),
+        *missed_parts_lines(report, [one.line.service for one in explained]),
         *_by_requests(report),
         ("Slow", _some(f"{report.title_of(line.scope)} ({wording.share_in_time(line)})" for line in slow)),
         ("Jobs", _some(f"{job.title} ({job.outcome})" for job in job_lines(report))),

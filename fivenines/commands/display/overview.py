@@ -5,7 +5,7 @@ its uptime and remaining budget. It has at most 23 lines, so that it fits a stan
 """
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -76,7 +76,9 @@ def _fleet_warnings(fleet: Fleet | None) -> list[str]:
     return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
 
 
-def render_service_detail(row: ServiceDetail, figures: ByLocation | None = None, width: int = 80) -> RenderableType:
+def render_service_detail(
+    row: ServiceDetail, figures: ByLocation | None = None, width: int = 80, about_parts: Iterable[Text] = ()
+) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
@@ -84,6 +86,7 @@ def render_service_detail(row: ServiceDetail, figures: ByLocation | None = None,
         *_table([row], row, width),
         *_uptime_lines(row),
         *_source_lines(row),
+        *about_parts,
         *_pending_lines([row], row.at),
         *incidents,
         *_detail_lines(row, row.time_zone),
