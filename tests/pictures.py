@@ -1,8 +1,10 @@
-"""``make pictures``: draws ``docs/pictures`` from sample data. Name some to draw only those: ``python -m tests.pictures report``."""
+"""``make pictures``: draws ``docs/pictures`` from sample data and the demo. Name some to draw only those: ``python -m tests.pictures report``."""
 
 import asyncio
+import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable
 from functools import partial
@@ -18,6 +20,8 @@ from tests.dashboards.browser import DESKTOP, PHONE, browser
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_locations import troubled
 from tests.dashboards.sample_services import INCIDENT_ID, bad_night
+from tests.end_to_end import demo_visitor
+from tests.end_to_end.conftest import start
 from tools.boards.draw import draw as draw_board
 
 FOLDER = Path(__file__).parents[1] / "docs" / "pictures"
@@ -37,7 +41,28 @@ def draw_console(address: str, file: Path, **options: Any) -> None:
     asyncio.run(draw())
 
 
+def draw_demo(file: Path) -> None:
+    """The real demo, once the failure of one tenant has paged. It needs the default ports, and two minutes."""
+
+    async def draw() -> None:
+        await asyncio.sleep(45)  # so that the graph has a healthy start
+        demo_visitor.press("tenant")
+        async with browser(viewport={"width": 1440, "height": 860}) as page:
+            await page.goto(f"{demo_visitor.CONSOLE}/services/demo-shop")
+            await expect(page.locator(".sent.failing")).to_be_visible()
+            await asyncio.sleep(20)  # until the figures and the graph have caught up
+            await page.screenshot(path=file)
+
+    with tempfile.TemporaryDirectory() as folder:
+        demo = start(Path(folder))
+        try:
+            asyncio.run(draw())
+        finally:
+            demo.stop(signal.SIGINT)
+
+
 PICTURES: dict[str, Callable[[Path], None]] = {
+    "demo": draw_demo,
     "console": partial(draw_console, "/", viewport=DESKTOP),
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 995}),

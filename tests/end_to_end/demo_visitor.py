@@ -18,7 +18,7 @@ def read(path: str) -> str:
 
 def enabled_buttons() -> list[str]:
     """Return the names of the drills that can be started, in the panel's order."""
-    buttons = re.findall(r'<button data-post="demo/drills/(\w+)"([^>]*)>', read("/reports"))
+    buttons = re.findall(r'<button data-post="demo/drills/(\w+)"([^>]*)>', read("/"))
     return [name for name, attributes in buttons if "disabled" not in attributes]
 
 

@@ -11,6 +11,7 @@ from fivenines.commands.shared.options import ConfigOption, QuietOption, StateDi
 from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
+from fivenines.practice.demo.buttons import GRAFANA_COMMAND
 from fivenines.practice.demo.shop_config import shop_yaml
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
@@ -67,6 +68,6 @@ def _print_welcome(stack: Stack) -> None:
     typer.echo("  Next      cause an outage with a button in the console, or:")
     typer.echo(f"            fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
     typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
-    typer.echo("  Grafana   fivenines dashboards build     (writes the dashboards and their provisioning)")
+    typer.echo(f"  Grafana   {GRAFANA_COMMAND}")
     typer.echo(f"  Logs      {stack.config.state_dir / 'logs'}")
     typer.echo("  Stop      Ctrl-C\n")

@@ -1,4 +1,4 @@
-"""The drills that the buttons in the demo's console start (shell)."""
+"""The drills that the buttons in the demo's console start, and the command that it suggests (shell)."""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -8,10 +8,12 @@ from cluster.faults.fault import Fault
 from fivenines.practice.demo.control import ControlClient
 from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
 
+GRAFANA_COMMAND = "fivenines dashboards build --out .fivenines/grafana"
+"""The files include tokens, so they go to a folder that git ignores."""
 PROBED_FAULT_SECONDS = 45.0
 """Long enough to read the page and acknowledge it."""
-COUNTED_FAULT_SECONDS = 60.0
-"""Longer, because failing requests page only after about 40 s."""
+COUNTED_FAULT_SECONDS = 70.0
+"""Failing requests page only after about 40 s, and a tenant misses a week's 99.99 % only after a minute."""
 
 
 class Drill(NamedTuple):

@@ -16,7 +16,7 @@ from dashboards.console.engine_client import AlarmEngineClient
 from dashboards.console.extension import Extension, FindUser, Guest
 from dashboards.console.visitors import check_origin
 from fivenines.config import Config
-from fivenines.practice.demo.buttons import Drill, shop_drills, store_drills
+from fivenines.practice.demo.buttons import GRAFANA_COMMAND, Drill, shop_drills, store_drills
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
 from fivenines.practice.demo.sent_messages import sent_since
 from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
@@ -76,6 +76,7 @@ class DrillPanel(Extension):
             messages=messages,
             unfolded=next((each for each in messages if each.first_line.startswith(("PAGE", "RESOLVED"))), None),
             console_url=f"{cfa.console_url.rstrip('/')}/",
+            grafana_command=GRAFANA_COMMAND,
             shop=SERVICE,
             shop_yaml=self._shop_yaml,
         )

@@ -7,8 +7,8 @@ from aiohttp import web
 
 from fivenines.practice.demo.shop_counter import RequestCounter
 
-TENANTS = {"acme": 4, "birch": 2, "cedar": 2, "dune": 1, "elm": 1}
-"""Each tenant's requests per second."""
+TENANTS = {"acme": 7, "birch": 5, "cedar": 3, "dune": 3, "elm": 2}
+"""Each tenant's requests per second. With fewer, it would take longer to confirm a recovery."""
 
 
 class Customers:

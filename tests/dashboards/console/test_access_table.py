@@ -2,6 +2,7 @@
 
 import itertools
 import re
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -130,6 +131,7 @@ async def gets_through(company, server, row, name, secret):
 )
 async def test_who_may_use_each_route(tmp_path, monkeypatch, server, console):
     monkeypatch.setattr("cfa.people.routes.MAX_FAILURES_PER_MINUTE", 100)
+    monkeypatch.setattr("cfa.reports.routes.run_in_child", AsyncMock(return_value=b""))  # a second for each visitor
     rows = rows_of({"console": CONSOLE, "engine": ENGINE, "standby": STANDBY}[server])
     async with company_in(tmp_path, **CONSOLES[console]) as company:
         secrets = await secrets_of(company)

@@ -11,6 +11,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import make_mocked_request
 
+from cluster.faults.fault import Fault
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.config import Config
@@ -18,6 +19,7 @@ from fivenines.practice.demo import console
 from fivenines.practice.demo.control import NotRunning, serve_control_socket
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.sent_messages import sent_since
+from fivenines.practice.demo.shop_faults import ShopFault
 from fivenines_core.io.process_metrics import VERSION
 from tests.cfa.people.company import TOKEN, TOKENS, company_in, cookie
 from tests.cfa.shell_world import serving
@@ -68,20 +70,21 @@ async def test_one_drill_runs_at_a_time(tmp_path):
         replies = await asyncio.gather(*(demo.console("POST", ZONE, OWN) for _ in range(2)))
         assert sorted(reply.status for reply in replies) == [200, 409]
         assert (await demo.console("POST", SHOP, OWN)).status == 409
-        control.add.assert_awaited_once_with(console.Fault(kind="power_off", zone="az1"), 45)
+        control.add.assert_awaited_once_with(Fault(kind="power_off", zone="az1"), 45)
         clock.monotonic = lambda: 45
         assert (await demo.console("POST", SHOP, OWN)).status == 200
-        control.deploy_bad_shop.assert_awaited_once_with(45)
+        control.break_shop.assert_awaited_once_with(ShopFault.DEPLOYMENT, 45)
 
 
-async def test_the_stack_rolls_the_shop_back_by_itself(tmp_path):
+@pytest.mark.parametrize("fault", ShopFault)
+async def test_the_stack_mends_the_shop_by_itself(tmp_path, fault):
     calls, shop = asyncio.Queue(), web.Application()
 
     async def record(request):
         calls.put_nowait((request.method, request.headers["Authorization"]))
         return web.Response()
 
-    shop.router.add_route("*", "/shop/deployment", record)
+    shop.router.add_route("*", fault.path, record)
     async with serving(shop) as url:
         faults = FaultControl(
             Config(traffic={"admin_host": urlsplit(url).hostname, "admin_port": urlsplit(url).port}),
@@ -90,7 +93,7 @@ async def test_the_stack_rolls_the_shop_back_by_itself(tmp_path):
             "admin",
         )
         async with serve_control_socket(tmp_path, faults, None, dict), asyncio.timeout(30):
-            await console.ControlClient(tmp_path).deploy_bad_shop(0.05)
+            await console.ControlClient(tmp_path).break_shop(fault, 0.05)
             assert {await calls.get(), await calls.get()} == {("PUT", "Bearer admin"), ("DELETE", "Bearer admin")}
         await faults.close()
 

@@ -259,10 +259,18 @@ def test_waiting_for_quiet_prints_an_open_incident_every_ten_seconds(monkeypatch
     assert len(lines) == watch.STEADY_TIMEOUT_SECONDS / 10 + 1
 
 
-@pytest.mark.parametrize(("service", "can_stop"), [(SERVICE, True), ("blog", False)])
-def test_a_drill_waits_for_every_open_incident_but_the_shops(service: str, can_stop: bool) -> None:
+@pytest.mark.parametrize(
+    ("scope", "can_stop"),
+    [
+        ({"service": SERVICE}, True),
+        ({"table": f"{SERVICE}/elm"}, True),
+        ({"service": "blog"}, False),
+        ({"table": "orders"}, False),
+    ],
+)
+def test_a_drill_waits_for_every_open_incident_but_the_shops(scope: dict[str, str], can_stop: bool) -> None:
     watcher = watch.AlarmWatcher(None, since=0.0)
-    watcher.incidents = (incident(), incident(id="i-2", scope={"service": service}, state="open"))
+    watcher.incidents = (incident(), incident(id="i-2", scope=scope, state="open"))
     assert is_settled(scenario(), watcher, in_force_at=100.0, over_at=130.0, now=150.0) == can_stop
 
 
