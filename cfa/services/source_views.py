@@ -18,6 +18,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
     end = ceil(book.at)
     figures = []
     for source in sources_of(book, service):
+        part_labels = book.inventory.services[service].part_labels
         month = source.between(end - BUDGET_SECONDS, end)
         figures.append(
             SourceFigures(
@@ -27,6 +28,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
                 counts_for_uptime=source.counts_for_uptime,
                 watched_until=max((until for _, until in source.timeline.watched), default=None),
                 unreadable_since=unreadable.get(source.name),
+                part_label="" if source.name == "checks" else part_labels.get(source.name, ""),
             )
         )
     return figures

@@ -27,7 +27,7 @@ PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 HOME_TABLES = 24
-SERVICE_PARTS = 200
+SERVICE_PARTS = 40
 WORST_PARTS = 6
 SEARCH_WAIT_SECONDS = 0.05
 """A search shows its rows at once, and their graphs with the next update."""

@@ -127,6 +127,14 @@ def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Windo
     return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
 
 
+def tables_heading(service: ServiceDetail) -> str:
+    """Return the heading above :func:`tables`, such as "By tenant"."""
+    if not service.has_uptime:
+        return "Tables"
+    labels = dict.fromkeys(source.part_label for source in service.sources if source.part_label)
+    return f"By {join_names(labels)}" if labels else "Requests"
+
+
 def measured_by(service: ServiceDetail) -> str:
     """Say who has results for a service, such as "checks and clients"."""
     if not service.traffic:

@@ -222,6 +222,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
 
     ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
     to within five minutes. ``unreadable_since`` is null unless none of its targets can be scraped.
+    ``part_label`` is its ``part`` setting, such as ``tenant``.
     """
 
     name: str
@@ -230,6 +231,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     counts_for_uptime: bool = True
     watched_until: float | None = None
     unreadable_since: float | None = None
+    part_label: str = ""
 
 
 class ServiceDetail(Service, frozen=True, kw_only=True):

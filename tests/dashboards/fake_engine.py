@@ -65,6 +65,8 @@ class FakeEngine:
                 windows = {"5m": samples.window(60, 240), "1h": samples.window(3_360, 240), "1d": samples.window(0)}
                 parts = [{"scope": {"zone": "az1"}, "windows": windows}]
                 return web.json_response(status | {"windows": windows, "parts": parts} | rows[name])
+            case ["services", _, "parts" | "part" as kind] if kind in self.answers:
+                return web.json_response(self.answers[kind])
             case ["locations"]:
                 return web.json_response(msgspec.to_builtins(sample_locations.fleet_of(self.answers)))
             case ["by-location"]:

@@ -36,6 +36,17 @@ def shop(now: float) -> dict[str, Any]:
     return checked("shop", now, sources=sources, parts=parts, traffic={"servers": WINDOWS["30d"]})
 
 
+def tenants(now: float) -> dict[str, Any]:
+    """The responses with the list of the shop's tenants, and with one of them."""
+    about = {"at": now, "service": "shop", "label": "tenant"}
+    figures = {"objective": 0.999, "uptime": 0.9971, "uptime_verdict": "missed", "downtime_seconds": 7_517}
+    figures |= {"downtime_allowed_seconds": 2_592, "requests": 259_000_000, "failed_requests": 123_456}
+    parts = [about | figures | {"part": name} for name in TENANTS]
+    listed = {"computed_at": now, "counts": {"missed": 3}, "summary": "3 of 140 tenants missed", "total": 140}
+    outage = {"kind": "outage", "began_at": now - 9_000, "ended_at": now - 1_483, "downtime_seconds": 7_517}
+    return {"parts": about | listed | {"parts": parts}, "part": parts[-1] | {"outages": [outage]}}
+
+
 def store() -> dict[str, Any]:
     """It is healthy again, but a zone failed within the last minute."""
     zones = [
@@ -60,4 +71,4 @@ def few_services(now: float = samples.NOW) -> dict[str, Any]:
     """A bad night with so few services that the home page shows each in detail."""
     services = [shop(now), checked("checkout-api", now), store()]
     fleet = sample_locations.troubled(now)
-    return sample_services.bad_night(now) | {"services": services, "fleet": fleet, "history": history}
+    return sample_services.bad_night(now) | {"services": services, "fleet": fleet, "history": history} | tenants(now)

@@ -250,6 +250,8 @@ def breakdown_table(service: ServiceDetail) -> Table:
         _new_table(counts_heading(service) if service.has_uptime else "Rolling availability"),
         {"endpoint": "check" if service.kind == "service" else "endpoint"},
     )
+    if service.parts_omitted:
+        table.caption = f"{service.parts_omitted:,} more are not shown; fivenines tables lists all."
     table.add_column("part", overflow="fold")
     for window in service.windows:
         table.add_column(window, justify="right", no_wrap=True)

@@ -9,6 +9,7 @@ from playwright.async_api import Page
 from dashboards.console import rendering
 from fivenines.config import Config
 from fivenines.practice.demo.console import DrillPanel
+from fivenines.practice.demo.shop_config import with_shop
 from tests.dashboards import sample_services, sample_traffic
 from tests.dashboards.browser import browser
 from tests.dashboards.conftest import console
@@ -21,6 +22,8 @@ INCIDENT = f"/incidents/{sample_services.INCIDENT_ID}"
 SCREENS = {
     "services.html": ["/", "/?state=ok"],
     "service.html": ["/services/shop", "/services/checkout-api", "/services/store"],
+    "parts.html": ["/services/shop/parts"],
+    "part.html": ["/services/shop/part?part=acme"],
     "incidents.html": ["/incidents"],
     "incident.html": [INCIDENT],
     "locations.html": ["/locations"],
@@ -28,6 +31,7 @@ SCREENS = {
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],
+    "report_failed.html": ["/reports/this-week"],
     "link.html": ["/signin/expired"],
     "problem.html": ["/services/none"],
 }
@@ -52,7 +56,7 @@ def test_every_screen_is_listed() -> None:
 
 async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
     found = []
-    async with console(sample_traffic.few_services()) as running, browser(expected_errors=2) as page:  # the last two
+    async with console(sample_traffic.few_services()) as running, browser(expected_errors=3) as page:  # the last three
         for paths in SCREENS.values():
             for path in paths:
                 await page.goto(running.url + path)
@@ -64,7 +68,7 @@ async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
 
 async def test_the_screens_fit_beside_the_demos_panel(tmp_path: Path) -> None:
     found = []
-    panel = partial(DrillPanel, Config(cfa={"data_dir": tmp_path}))
+    panel = partial(DrillPanel, with_shop(Config(cfa={"data_dir": tmp_path})))
     async with console(sample_traffic.few_services(), panel) as running, browser() as page:
         for path in ("/", INCIDENT):
             await page.goto(running.url + path)
