@@ -29,7 +29,7 @@ from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import ServersView
 from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.enclosing_scopes import EnclosingScopes
-from cfa.incidents.evidence import Evidence, TotalFailure
+from cfa.incidents.evidence import Evidence, Suspect, TotalFailure
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
 from cfa.incidents.needed_tables import owner_of_table
@@ -112,6 +112,7 @@ class EvaluatorState:
             widely_failing_since=self._widely_failing_since,
             needed=self._needed,
             suspects=self._suspects,
+            probes_may_locate=self._probes_may_locate,
         )
         self.triage = Triage(evidence, config.inventory)
         self.faults = self.triage.faults
@@ -183,6 +184,7 @@ class EvaluatorState:
                 servers=self.servers,
                 request_outcomes=self.request_outcomes,
                 retract_host=self._retract_host,
+                waiting_tables=self.triage.waiting_tables,
                 thresholds_for=self._page_thresholds_for,
             )
         return self.tables
@@ -278,7 +280,9 @@ class EvaluatorState:
         return self.checks.fails_only_in_traffic(incident, service)
 
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
-        return self.checks.total_failures(incident, service)
+        if incident.source is Source.CHECKS:
+            return self.checks.total_failures(incident, service)
+        return self.tables.worsenings(incident) if self.tables else []
 
     def _widely_failing_since(self, incident: Incident, service: str) -> float | None:
         return self.checks.widely_failing_since(incident, service)
@@ -287,11 +291,22 @@ class EvaluatorState:
         """Return the recent failures and successes of a service that other services depend on."""
         return as_needed(self.checks.monitor(service))
 
-    def _suspects(self, at: float) -> set[str]:
-        """Return the services whose DynamoDB tables are failing probes, but have not caused a page yet."""
-        if self.tables is None:
-            return set()
-        return {owner_of_table(table, self.config.inventory) for table in self.tables.suspected_tables(at)}
+    def _suspects(self, at: float) -> set[Suspect]:
+        """Return the services whose DynamoDB tables are failing, but have not caused a page yet."""
+        inventory = self.config.inventory
+        suspects = set()
+        if self.tables:
+            for table in self.tables.suspected_tables(at):
+                suspects.add(Suspect(owner_of_table(table, inventory), Source.TABLE_PROBES))
+        if self.counters:
+            from cfa.detectors.counters.suspects import newly_failing_tables  # noqa: PLC0415
+
+            for table in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
+                suspects.add(Suspect(owner_of_table(table, inventory), Source.COUNTERS))
+        return suspects
+
+    def _probes_may_locate(self, incident: Incident) -> bool:
+        return self.tables is not None and self.tables.may_locate(incident)
 
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""

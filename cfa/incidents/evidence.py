@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident
+from cfa.incidents.source import Source
 
 
 class TotalFailure(NamedTuple):
-    """A check that is down at all of its addresses, or a worsening of the real traffic under a name of its own."""
+    """A check that is down at all of its addresses, or a worsening of traffic or of the store under a name of its own."""
 
     check: str
     since: float
@@ -22,6 +23,13 @@ class TotalFailure(NamedTuple):
     """Its latest success at any address."""
     has_lasted: bool
     """True if it has been down everywhere for the service's ``page_after``."""
+
+
+class Suspect(NamedTuple):
+    """A service whose tables may page soon, and the ``source`` that sees them fail."""
+
+    service: str
+    source: Source
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,5 +69,7 @@ class Evidence:
     """
     needed: Callable[[str], NeededService] = lambda _: NeededService()
     """``(service)``: return the latest failures and successes in the checks of a service that another depends on."""
-    suspects: Callable[[float], set[str]] = lambda _: set()
-    """``(at)``: return the services whose database tables fail probes at the time ``at``, but have not paged yet."""
+    suspects: Callable[[float], Iterable[Suspect]] = lambda _: ()
+    """``(at)``: return the services whose database tables fail at the time ``at``, but have not paged yet."""
+    probes_may_locate: Callable[[Incident], bool] = lambda _: False
+    """``(incident)``: return whether failing probes that have not paged may yet explain an incident of tables."""

@@ -157,6 +157,11 @@ class Incident(IncidentRecord):
         return "service" in self.scope or are_only_checks(affected_operations)
 
     @property
+    def is_about_failing_tables(self) -> bool:
+        """True if it comes from the failed requests that servers or customers count."""
+        return self.source is Source.COUNTERS and self.category == "availability"
+
+    @property
     def is_about_delivery(self) -> bool:
         """True if it is about a destination that accepts no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
         return self.category == "monitoring" and "destination" in self.scope

@@ -22,12 +22,14 @@ from fivenines_core.wire.incident import AffectedService
 
 SAME_TIME_SECONDS = 10.0
 """Two failures begin together if they are this close, plus the time until the service's next probe or run."""
+SLOT_SECONDS = 10.0
+"""Counters date a failure by the start of its slot, which may be this much too early."""
 MAX_INTERVAL_SECONDS = 120.0
 """The upper limit on the time that is added to ``SAME_TIME_SECONDS`` for the next probe or run."""
-MAX_WAIT_SECONDS = 30.0
+MAX_WAIT_SECONDS = {Source.TABLE_PROBES: 30.0, Source.COUNTERS: 45.0}
 """How long after its first failure a service may hold back its page, to see whether its failing tables page first.
 
-This is applied in :mod:`cfa.incidents.needs`.
+It depends on who sees them fail: counters page only after 30 s, at their next tick. :mod:`cfa.incidents.needs` applies it.
 """
 
 
@@ -73,7 +75,11 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
     seconds_later = incident.failing_since(part) - cause.first_failure_at
     if seconds_later < -SAME_TIME_SECONDS:
         return False  # the service failed before the tables did
-    began_together = seconds_later <= SAME_TIME_SECONDS + _probe_interval(part, inventory)
+    if cause.source is Source.COUNTERS:
+        seconds_later -= SLOT_SECONDS
+    # A service without counts of its own is taken to fail completely.
+    own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
+    began_together = seconds_later <= SAME_TIME_SECONDS + _seconds_to_first_failure(part, own_ratio, inventory)
     if began_together:
         return True
 
@@ -81,13 +87,17 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
     # all the database's requests that fail, which is known from probes but not from request counters.
     if cause.source is Source.COUNTERS:
         return False
-    # A service without counts of its own is taken to fail completely.
-    own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
     # For example, if half of the requests fail in a zone that gets a third of them, a sixth of all requests fail. The
     # service's own ratio may be higher by ``MAX_RATIO_FACTOR``, because traffic is not spread evenly.
     failure_ratio_in_scope = cause.evidence.share
     share_of_requests_in_scope = 1.0 if is_of_whole_service else cause.blast_radius.share_of_operations
     return own_ratio < MAX_RATIO_FACTOR * failure_ratio_in_scope * share_of_requests_in_scope
+
+
+def _seconds_to_first_failure(part: AffectedService | None, failure_ratio: float, inventory: Inventory) -> float:
+    """Return how long a fault takes to show in a service. If one probe in ten fails, that is ten intervals."""
+    interval = _probe_interval(part, inventory)
+    return min(interval / failure_ratio, MAX_INTERVAL_SECONDS) if failure_ratio else interval
 
 
 def _probe_interval(part: AffectedService | None, inventory: Inventory) -> float:

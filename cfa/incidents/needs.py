@@ -135,9 +135,9 @@ class Needs:
         needed = self._inventory.dependencies_of(alert.service)
         if not needed:
             return False
-        if at >= incident.failing_since(part) + MAX_WAIT_SECONDS:
-            return False
-        if needed.isdisjoint(self._evidence.suspects(at)):
+        waited = at - incident.failing_since(part)
+        suspects = [suspect for suspect in self._evidence.suspects(at) if suspect.service in needed]
+        if all(waited >= MAX_WAIT_SECONDS[suspect.source] for suspect in suspects):
             return False
         # If the service has just recovered, waiting any longer would let its alert end without a page.
         if not self._is_failing(incident, alert):

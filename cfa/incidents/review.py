@@ -17,7 +17,7 @@ A failure that comes back soon after its recovery is a *return*. An alert's fail
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, AlertStatus
+from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import Incident
 from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
@@ -28,6 +28,10 @@ from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURNED, STAYS_DOWN
 from fivenines_core.wire.incident import AffectedService
+from fivenines_core.wire.marks import NEVER
+
+MAX_WAIT_FOR_PROBES_SECONDS = 60.0
+"""Only a mild fault takes the probes this long (:mod:`cfa.detectors.store.affected_tables`)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,13 +94,15 @@ class Review:
             # The page waits a moment if database tables that the service needs are about to page for the same outage.
             if self.needs.awaits_cause(self.incident, alert, part, self.at):
                 return alert
+            if self._awaits_probes():
+                return alert
             if self._is_acknowledged_return(alert, part):
                 alert = replace(alert, paged_for=failure)
             else:
                 reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
                 alert = alert.with_page(reason, self.at, failure)
 
-        if part and alert.is_announced:
+        if alert.is_announced:
             alert = follow_failures(alert, self.evidence.total_failures(self.incident, alert.service), self.at)
 
         # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment
@@ -106,6 +112,18 @@ class Review:
         if pages_now or has_returned_without_page:
             alert = self.needs.with_causes(self.incident, alert, part, self.at)
         return alert
+
+    def _awaits_probes(self) -> bool:
+        """Return whether the page of failing tables should wait, because probes are about to name the culprit."""
+        incident = self.incident
+        if not incident.is_about_failing_tables or incident.paged_at is None:
+            return False
+        if self.at >= incident.paged_at + MAX_WAIT_FOR_PROBES_SECONDS:
+            return False
+        # If the tables have just recovered, waiting any longer would let their incident end without a page.
+        if not self.evidence.is_failing(incident, WHOLE_INCIDENT, NEVER):
+            return False
+        return self.evidence.probes_may_locate(incident)
 
     def _is_acknowledged_return(self, alert: AlertStatus, part: AffectedService | None) -> bool:
         """Return whether somebody has acknowledged the alert during its latest return. They know that it may last."""

@@ -233,6 +233,15 @@ class Triage:
         is_scope_in_maintenance = any(window.covers(self.expand_scope(scope)) for window in windows)
         return bool(windows) and not is_scope_in_maintenance
 
+    def waiting_tables(self) -> list[Incident]:
+        """Return the incidents of failing tables that call for a page, and have neither paged nor been muted."""
+        waiting = []
+        for triaged in self.incidents.values():
+            calls_for_page = triaged.incident.is_about_failing_tables and triaged.incident.paged_at is not None
+            if calls_for_page and any(alert.is_firing_unmuted and not alert.has_paged for alert in triaged.alerts):
+                waiting.append(triaged.incident)
+        return waiting
+
     def view(self, incident: Incident) -> Incident:
         """Return an incident with its alerts, acknowledgement, mutes and operator notes merged in."""
         triaged = self.incidents.get(incident.id)

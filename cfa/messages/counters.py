@@ -2,7 +2,7 @@
 
 from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
-from cfa.messages.store import operations_text, services_in
+from cfa.messages.store import dependent_facts, operations_text, services_in
 from fivenines_core.model.formatting import percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
@@ -33,6 +33,7 @@ def describe_counters(situation: Situation) -> Description:
         facts=(
             *([Fact("Customers", "their calls succeed after retries")] if is_masked else []),
             *_worst_facts(situation),
+            *(dependent_facts(situation) if is_store else ()),
         ),
         spends_budget=is_store or any(known[each].probes_per_second for each in services if each in known),
         steps=(step,),

@@ -102,7 +102,7 @@ def describe_store(situation: Situation) -> Description:
         services=services,
         facts=(
             *response_facts(example_of(reason, incident.examples)),
-            *_dependent_facts(situation),
+            *dependent_facts(situation),
             *(_server_facts(incident) if services == (STORE,) else ()),
         ),
         spends_budget=place.keys not in _OBSERVERS,
@@ -124,7 +124,7 @@ def _lead(situation: Situation, place: Place) -> str:
     return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_part else ''}{overall}."
 
 
-def _dependent_facts(situation: Situation) -> Iterator[Fact]:
+def dependent_facts(situation: Situation) -> Iterator[Fact]:
     """Yield the services that this page may stand for. It is usually sent before their own failure is certain."""
     inventory = situation.inventory
     owners = {owner_of_table(table, inventory) for table in situation.incident.blast_radius.tables}

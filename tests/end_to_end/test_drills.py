@@ -89,6 +89,7 @@ def test_a_zone_without_power_pages_once_and_loses_no_acknowledged_write(stack: 
         writer.stop.set()
         writer.join()
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
+    assert verdict["pages"] == 1
     times = [at for _, at in writer.acknowledged]
     longest_gap = max(after - before for before, after in itertools.pairwise(times))
     print(f"paged after {verdict['paged_seconds']} s; no write was acknowledged for {longest_gap:.1f} s")
@@ -106,6 +107,7 @@ def test_an_endpoint_that_no_request_gets_through_is_named(stack: Any, text: str
     """A client-only page that names the endpoint, while the servers see nothing wrong."""
     verdict = stack.drill("endpoint", text)
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
+    assert verdict["pages"] == 1
 
 
 @pytest.mark.proof(part="stack")

@@ -29,6 +29,12 @@ def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
     return tuple(sorted(causes, key=lambda cause: cause.id))
 
 
+def as_cause(incident: Incident) -> Cause:
+    """Return the cause that an incident of probes would be if it paged."""
+    (table,) = _tables_of(incident)
+    return _to_cause(incident, table)
+
+
 def _is_cause(incident: Incident, at: float) -> bool:
     is_over = incident.closed_at is not None and at - incident.closed_at >= CAUSE_LINGER_SECONDS
     return incident.paged_at is not None and not is_over and incident.category == "availability"
@@ -48,8 +54,10 @@ def _tables_of(incident: Incident) -> tuple[str | None, ...]:
 def _to_cause(incident: Incident, table: str | None) -> Cause:
     radius = incident.blast_radius
     extent = radius.share_of_operations or radius.share_of_region  # older stored incidents have only the latter
-    # A failing storage node may lead all partitions of a small table, so it can explain any failure ratio.
-    failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * extent
+    # A failing storage node may lead all partitions of a small table, and so get all of that table's requests.
+    if "node" in incident.scope:
+        extent = 1.0
+    failure_ratio = incident.evidence.share * extent
     return Cause(
         id=incident.id,
         began_at=incident.first_failure_at,

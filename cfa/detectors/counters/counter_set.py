@@ -198,6 +198,14 @@ class CounterSet:
             counts = kinds[kind] = grown
         return counts
 
+    def pending_totals(self, kind: int) -> Counts:
+        """Return each row's requests of one kind that have arrived since the latest tick."""
+        totals = np.zeros(self.tables.rows, np.int64)
+        for kinds in self._pending.values():
+            if (counts := kinds[kind]) is not None:
+                totals[: len(counts) - 1] += counts[:-1]  # the last element is the spare one
+        return totals
+
     def seconds_set_back(self, received_at: float) -> int:
         """Return the seconds, rounded up to whole ticks, by which ``received_at`` shows the clock was set back."""
         back = self.received_at - received_at

@@ -23,10 +23,34 @@ from cfa.incidents.lifecycle import AlarmState
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
 from cfa.statistics.impact import FailureRun, latest_failure_run
+from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 MAX_EXAMPLES = 5
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProbeShare:
+    """A number of failures among a number of probes."""
+
+    failures: int
+    attempts: int
+
+    @property
+    def ratio(self) -> float:
+        """The fraction that failed."""
+        return self.failures / self.attempts if self.attempts else 0.0
+
+    @property
+    def low(self) -> float:
+        """The lower confidence bound of that fraction."""
+        return jeffreys_interval(self.failures, self.attempts)[0] if self.attempts else 0.0
+
+    @property
+    def high(self) -> float:
+        """The upper confidence bound of that fraction."""
+        return jeffreys_interval(self.failures, self.attempts)[1] if self.attempts else 1.0
 
 
 @dataclass(slots=True, kw_only=True)
@@ -157,6 +181,8 @@ class ProbeAlert:
     * ``scoped_at``: when the scope last changed.
     * ``told_at``: when the last event was emitted.
     * ``refreshed_at``: when the incident's details were last recomputed.
+    * ``share_paged_for_tables``: how much was failing when it paged in place of tables, if it did.
+    * ``worse_at``: when it became much worse than that (:mod:`cfa.detectors.store.affected_tables`).
     """
 
     node: int
@@ -173,6 +199,8 @@ class ProbeAlert:
     told_at: Timestamp = NEVER
     refreshed_at: Timestamp = NEVER
     closed_at: Timestamp | None = None
+    share_paged_for_tables: ProbeShare | None = None
+    worse_at: Timestamp | None = None
 
     @property
     def is_open(self) -> bool:

@@ -17,7 +17,7 @@ Five rules keep one fault from opening many incidents:
 * A failure that returns soon after closing reopens its incident, which then needs more evidence to close.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -36,6 +36,7 @@ from cfa.config.policy import (
     STABLE_TICKET_SECONDS,
     PageThresholds,
 )
+from cfa.detectors.store.affected_tables import TABLES_AFFECTED, explains_any, has_got_worse, recent_share
 from cfa.detectors.store.alert import ProbeAlert, explained_by
 from cfa.detectors.store.candidates import (
     CandidateScope,
@@ -166,6 +167,17 @@ class CanaryDetector:
             events += self._open_slow_burn(context, has_explanations=bool(explanations))
         self._prune_closed(context.at)
         return events
+
+    def page_for_tables(self, waiting: Sequence[Incident], context: EvaluationContext) -> list[IncidentEvent]:
+        """Page the first ticket that explains one of the ``waiting`` incidents of tables.
+
+        Its page ends their wait, so a second ticket pages only if other tables still wait at the next evaluation.
+        """
+        for alert in self.open:
+            if not alert.paged and explains_any(alert, waiting, context.at):
+                alert.share_paged_for_tables = recent_share(alert, context)
+                return self._apply(alert, AlarmSignal.PAGE, TABLES_AFFECTED, context)
+        return []
 
     def set_blind(self, context: EvaluationContext, *, is_blind: bool) -> list[IncidentEvent]:
         """Move the open alerts into INSUFFICIENT_DATA when all canaries go silent, or out of it when they return."""
@@ -322,6 +334,8 @@ class CanaryDetector:
         close_reason = self._close_reason(alert, context)
         if close_reason is not None:
             return self._apply(alert, AlarmSignal.CLEAR, close_reason, context)
+        if alert.worse_at is None and has_got_worse(alert, context):
+            alert.worse_at = context.at
         events = []
         if not alert.paged:
             decision = self._decide(

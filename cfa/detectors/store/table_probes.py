@@ -25,12 +25,15 @@ from cfa.config.policy import (
 )
 from cfa.detectors.servers.request_outcomes import RequestOutcomes
 from cfa.detectors.servers.server_view import REMEMBERED_SECONDS, ServersView
+from cfa.detectors.store.affected_tables import may_be_located
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.detector import CanaryDetector
-from cfa.detectors.store.scan import Explanation, ScopeScan
+from cfa.detectors.store.scan import Explanation, ScopeScan, affected_mask
+from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.statistics.attempts import Rows
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.evidence import shared_threshold
 from cfa.statistics.intake import CanaryStatistics
@@ -67,6 +70,8 @@ class TableProbeDetector:
     servers: ServersView
     request_outcomes: RequestOutcomes
     retract_host: Callable[[str], None]
+    waiting_tables: Callable[[], list[Incident]]
+    """Returns the incidents of counted tables whose page waits for the probes to locate the fault."""
     thresholds_for: InitVar[Callable[[Mapping[str, str]], PageThresholds]]
     evaluated_at: float = 0.0
     looked_at_sequence: int = 0
@@ -102,6 +107,7 @@ class TableProbeDetector:
             scan, explanations = self._explain(context)
             self.alerts.track_candidates(explanations, context)
         events = self.alerts.evaluate(explanations, scan, context)
+        events += self.alerts.page_for_tables(self.waiting_tables(), context)
         if any(event.event == "closed" for event in events):
             self._reset_after_close(at)
         return events
@@ -116,6 +122,26 @@ class TableProbeDetector:
             if not alert.paged and at - alert.tally.last_failure_received < SUSPECT_SECONDS
             for place in alert.tally.failed_places
         }
+
+    def may_locate(self, tables: Incident) -> bool:
+        """Return whether failing probes that have not paged may yet explain an incident of counted tables."""
+        cube = self.statistics.cube
+        rows = self._trusted_rows()
+        for alert in self.alerts.open:
+            if alert.paged:
+                rows = rows.compress(~affected_mask(cube, rows["place"], alert.node, alert.connection, alert.side))
+        return may_be_located(tables, cube, rows)
+
+    def worsenings(self, incident: Incident) -> list[TotalFailure]:
+        """Return the news that an incident has got much worse since it paged in place of tables, if it has."""
+        for alert in self.alerts.open:
+            if alert.worse_at is not None and alert.incident is not None and alert.incident.id == incident.id:
+                return [TotalFailure("probes", since=alert.worse_at, worked_at=alert.worse_at, has_lasted=True)]
+        return []
+
+    def _trusted_rows(self) -> Rows:
+        statistics = self.statistics
+        return self.observers.trusted_rows(statistics.cube, statistics.without_checks(statistics.attempts.rows()))
 
     def _needs_evaluation(self, at: float) -> bool:
         """Return whether an evaluation is due and could change something: it is costly, so healthy periods skip it."""
@@ -132,7 +158,6 @@ class TableProbeDetector:
     def _build_context(self, at: float) -> EvaluationContext:
         """Collect the read-only inputs that the canary detector needs for one evaluation."""
         statistics = self.statistics
-        rows = self.observers.trusted_rows(statistics.cube, statistics.without_checks(statistics.attempts.rows()))
         episode_start = self.episode_at if self.episode_at is not None else at
         silent = self._silent_zones(at)
         return EvaluationContext(
@@ -140,7 +165,7 @@ class TableProbeDetector:
             since=max(at - SCAN_WINDOW_SECONDS, episode_start - SCAN_LEAD_SECONDS),
             region=self.config.region,
             cube=statistics.cube,
-            rows=rows,
+            rows=self._trusted_rows(),
             failures=[f for f in statistics.attempts.failures if self.observers.is_trusted(f.host, f.received)],
             log_evidence=statistics.evidence.log_evidence(),
             change_point=statistics.evidence.change_point,

@@ -1,5 +1,6 @@
 """Drills in virtual time: the whole stack runs a scenario, and gets its verdict from the same code as live drills."""
 
+from math import inf
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,8 @@ from fivenines.practice.simulated_stack.simulated_stack import prepare_config
 SAMPLE = "router-fails-writes"
 IN_CI = {"canary-host-sick", "leader-crash", "partition-no-quorum"}
 """CI also runs zone-power-off on real processes, and endpoint-dns-empty with two regions."""
+FURTHER_PAGES = {"two-zones-dark": 1, "bad-deployment-gated": 1, "power-off-random": inf}
+"""Two zones may count as one fault or two, the gate may be quicker than the page, and random faults are many."""
 SHORT = """
 name: short
 faults: [{at: 1s, for: 4s, kind: error, router: az1-router-1, status: 500, probability: 0.5}]
@@ -34,6 +37,7 @@ def test_a_scenario_passes_in_virtual_time() -> None:
     """It pages with the right scope in less than two simulated minutes."""
     found = simulate(load_builtin(SAMPLE))
     assert found.verdict.passed, found.verdict.reason
+    assert found.verdict.pages == 1
     assert found.seconds < 120
 
 
@@ -72,6 +76,9 @@ def test_one_seed_is_one_history_in_every_process() -> None:
     ],
 )
 def test_every_scenario_passes_in_virtual_time(name: str) -> None:
-    """These are the remaining bundled scenarios."""
-    found = simulate(load_builtin(name))
+    """These are the remaining bundled scenarios. Each incident that is expected to page sends a page, and no other does."""
+    scenario = load_builtin(name)
+    found = simulate(scenario)
     assert found.verdict.passed, found.verdict.reason
+    expected_pages = sum(expected.severity == "page" for expected in scenario.expect.expected)
+    assert expected_pages <= found.verdict.pages <= expected_pages + FURTHER_PAGES.get(name, 0)
