@@ -30,14 +30,13 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
 from cfa.services.book import UptimeBook, UptimeRecord
-from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, observed_rate
+from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, full_budgets
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
 from cfa.services.state_rule import STATES, StateName
 from cfa.services.states import ServiceStates
 from cfa.services.uptime import Timeline, Uptime
 from cfa.services.window_counts import (
-    GOOD_AND_BAD,
     LONGEST,
     SHOWN_WINDOWS,
     WINDOW_SECONDS,
@@ -48,10 +47,10 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.model.subject import WHOLE_STORE
 from fivenines_core.wire.api_services import Service, ServiceIncident
 from fivenines_core.wire.api_status import WindowCounts
 
-RATE_STEP_SECONDS = 10
 MAX_RANKED = 100
 """One board computes the spent budget in time of at most this many services, because thousands would take too long.
 
@@ -104,24 +103,16 @@ class ServiceBoard:
         self._has_requests: list[bool] = counts.requests[LONGEST].any(axis=1).tolist()
         self._is_probed = counts.is_probed
         self._allowed_failure_ratio = np.array([evaluator.statistics.objective.allowed(name) for name in self.names])
-        self._budget_failures = self._full_budgets(evaluator, catalogue)
+        self._budget_failures = self._full_budgets()
         self._states = ServiceStates(evaluator, catalogue, counts, by_service, at)
         self.has_uptime = [self._is_measured_in_time(number) for number in range(len(self.names))]
         self.order = self._sort_worst_first(catalogue)
 
-    def _full_budgets(self, evaluator: Evaluator, catalogue: ServiceCatalogue) -> NDArray[np.float64]:
+    def _full_budgets(self) -> NDArray[np.float64]:
         """Return the failed probes that each service's objective allows in 30 days; 0 if none are scheduled."""
-        services = [self._config.inventory.services.get(name) for name in self.names]
-        configured = np.array([service.budget_failures if service else 0.0 for service in services])
-        budgets = np.where(self._is_probed, configured, 0.0)
-        # The configuration does not say how often the store is probed, so its rate is taken from the last hour.
-        if (store := catalogue.numbers.get(self._store_name)) is not None:
-            steps = evaluator.statistics.windows.counts_by_step(
-                catalogue.scopes_of(self._store_name), _last_hour(self.at)
-            )
-            rate = observed_rate(steps[:, GOOD_AND_BAD].sum(axis=1).tolist(), RATE_STEP_SECONDS)
-            budgets[store] = self._allowed_failure_ratio[store] * rate * BUDGET_SECONDS
-        return budgets
+        budgets = full_budgets(self._config.inventory, self._config.objectives.default)
+        budgets[self._store_name] = budgets[WHOLE_STORE]
+        return np.where(self._is_probed, [budgets.get(name, 0.0) for name in self.names], 0.0)
 
     # --- Uptime ---
 
@@ -366,9 +357,3 @@ class ServiceBoard:
 def _natural_key(name: str) -> str:
     """Return a sort key that puts ``web-2`` before ``web-10``."""
     return _NUMBER.sub(lambda number: number[0].zfill(10), name)
-
-
-def _last_hour(at: float) -> range:
-    """Return the completed steps of the last hour."""
-    end = int(at) // RATE_STEP_SECONDS * RATE_STEP_SECONDS
-    return range(end - HOUR, end, RATE_STEP_SECONDS)

@@ -12,20 +12,15 @@ A *burn rate* is the current failure ratio divided by the allowed ratio. At a ra
 days.
 """
 
-from collections.abc import Sequence
-from itertools import dropwhile
-
-from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
+from fivenines_core.model.subject import WHOLE_STORE
 
 
-def observed_rate(probes: Sequence[int], step_seconds: int) -> float:
-    """Return the probes per second, given the number of probes in each consecutive step of ``step_seconds``.
-
-    The first step that has probes is left out, because probing may have begun partway through it.
-    """
-    since_first_probe = list(dropwhile(lambda count: count == 0, probes))
-    whole_steps = since_first_probe[1:]
-    return sum(whole_steps) / (len(whole_steps) * step_seconds) if whole_steps else 0.0
+def full_budgets(inventory: Inventory, store_objective: float) -> dict[str, float]:
+    """Return the full budget of each service, and the store's under ``WHOLE_STORE``; 0 without scheduled probes."""
+    budgets = {name: service.budget_failures for name, service in inventory.services.items()}
+    budgets[WHOLE_STORE] = (1.0 - store_objective) * inventory.store_probes_per_second * BUDGET_SECONDS
+    return budgets
 
 
 def full_budget_remaining(bad: int, budget_failures: float) -> float:

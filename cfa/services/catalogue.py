@@ -15,7 +15,7 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE, AttemptPath, Cube
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
-from fivenines_core.model.subject import are_only_checks, is_check, service_of
+from fivenines_core.model.subject import STORE, WHOLE_STORE, are_only_checks, is_check, service_of
 from fivenines_core.wire.observation import OperationClass
 
 
@@ -23,7 +23,7 @@ class ServiceCatalogue:
     """An index of services by number, updated incrementally as the evaluator sees new scopes and tables."""
 
     def __init__(self, configured: Collection[str]) -> None:
-        self.store = "(store)" if "store" in configured else "store"
+        self.store = WHOLE_STORE if STORE in configured else STORE
         """The name of the catch-all service for the database tables that belong to no other service.
 
         It is put in brackets if a configured service has the same name.

@@ -22,9 +22,9 @@ from cfa.messages.titles import title_of
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.window_counts import GOOD_AND_BAD, subject_counts, windows_view
+from cfa.services.zone_grid import zone_grid
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
-from cfa.statistics.objective import cell_verdict
 from cfa.statistics.windows import BAD
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.api_services import (
@@ -33,7 +33,6 @@ from fivenines_core.wire.api_services import (
     CheckResult,
     ServiceComponent,
     ServiceDetail,
-    ZoneCell,
 )
 from fivenines_core.wire.api_status import Cell
 
@@ -66,6 +65,7 @@ def service_detail(
     # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
     current_components = [each for each in components if f"endpoint={each.scope.get('endpoint')}" not in removed]
+    zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
     counts_by_window = board.counts[:, number]
     return ServiceDetail(
         **msgspec.structs.asdict(row),
@@ -74,7 +74,7 @@ def service_detail(
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
         parts=current_components,
         parts_omitted=len(subjects) - len(subjects[:limit]),
-        zones=list(_zones(evaluator, catalogue, number, board.at)) if row.kind == "store" else [],
+        zones=list(zones),
         checks=list(_checks(evaluator, row.name, board.at)),
         time_zone=evaluator.config.inventory.time_zone,
         blips=[_blip(blip, evaluator.config.inventory) for blip in blips[:MAX_LISTED_BLIPS]],
@@ -92,24 +92,6 @@ def _blip(blip: Incident, inventory: Inventory) -> Blip:
         duration_seconds=blip.duration_seconds,
         downtime_seconds=blip.affected[0].downtime_seconds if blip.affected else None,
     )
-
-
-def _zones(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int, at: float) -> Iterator[ZoneCell]:
-    """Yield the last minute's probes by endpoint and by the zone that served them, where that is known."""
-    statistics = evaluator.statistics
-    # The finest counts are kept in slots of ten seconds. The minute ends with the current slot.
-    end = (int(at) // 10 + 1) * 10
-    last_minute = range(end - 60, end, 60)  # a single step of 60 s, so there is a single row of counts below
-    for scope_number in _own_scopes(evaluator, catalogue, number):
-        node = statistics.cube.nodes[scope_number]
-        kind, _ = node
-        if kind != "zone_endpoint":
-            continue
-        (counts,) = statistics.windows.counts_by_step([scope_number], last_minute)
-        good, bad = counts[GOOD_AND_BAD].tolist()
-        allowed_failure_ratio = statistics.allowed(scope_number)
-        verdict = str(cell_verdict(good, bad, allowed_failure_ratio))
-        yield ZoneCell(**scope_of(node), good=good, bad=bad, verdict=verdict)
 
 
 def _latest_results(evaluator: Evaluator, service: str, at: float) -> dict[str, dict[str, CheckResult]]:
@@ -206,4 +188,5 @@ def _counted_components(evaluator: Evaluator, subjects: list[int], limit: int | 
             scope={"table": table_index.tables[subject]},
             vantage=str(table_index.counted_by(subject)),
             windows=windows_view(counts[:, subject]),
+            objective=round(1 - table_index.allowed(subject), 15),
         )

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from canary.config import CanaryConfig
 from canary.config.checks import AddressedCheck
+from canary.schedule.plan import groups
 from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
@@ -82,6 +83,7 @@ def build_inventory(
         endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
         renames=Renames(collector.renamed),
         teams=cfa.alerts.teams,
+        store_probes_per_second=_store_probe_rate(canary, hosts),
     )
     return replace(inventory, destinations=dict(_destination_titles(cfa, inventory)))
 
@@ -157,6 +159,17 @@ def _probe_rate(checks: Iterable[MonitoredCheck], hosts: Mapping[str, int]) -> f
         * check.address_count
         / check.interval_seconds
         for check in checks
+    )
+
+
+def _store_probe_rate(canary: CanaryConfig, hosts: Mapping[str, int]) -> float:
+    """Return the probes per second of the DynamoDB endpoints that belong to no service."""
+    endpoints = tuple(endpoint for endpoint in canary.endpoints if not endpoint.service)
+    of_store = canary.model_copy(update={"endpoints": endpoints, "checks": ()})
+    return sum(
+        host_count * len(group.cells) / group.cadence_seconds
+        for location, host_count in hosts.items()
+        for group in groups(of_store.share_of(location))
     )
 
 

@@ -102,6 +102,8 @@ class Inventory:
     renames: Renames = field(default_factory=Renames)
     teams: Mapping[str, str] = field(default_factory=dict)
     destinations: Mapping[str, str] = field(default_factory=dict)
+    store_probes_per_second: float = 0.0
+    """The rate of the planned probes of the tables that belong to no service, from all locations together."""
 
     def has_traffic_alert(self, name: str | None) -> bool:
         """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""

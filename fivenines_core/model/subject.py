@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 STORE = "store"
 """The service of the database tables that belong to no other."""
+WHOLE_STORE = "(store)"
+"""A name for those tables that no configured service can have."""
 
 
 class Subject(NamedTuple):

@@ -14,6 +14,8 @@ class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     scope: dict[str, str]
     vantage: str = "canary"
     windows: dict[str, WindowCounts] = {}
+    objective: float | None = None
+    """The objective of a table, which may differ from its service's. Set where servers or customers count it."""
 
 
 class CheckResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -25,7 +27,7 @@ class CheckResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
-    """The last minute's probes of one endpoint that one zone served. A :class:`Cell` has the canary's zone instead."""
+    """The last minute's probes of one endpoint that one zone served, or that its canaries sent and no zone served."""
 
     zone: str
     endpoint: str

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from cfa.reports.figures.interval_counts import Mask, ScopeCounts
 from cfa.reports.model.report import source_name
-from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
@@ -28,7 +28,8 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 ScopeKey = tuple[str, str, str, str]
 """A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.
 
-The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table`` and ``endpoint``.
+The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table``, ``endpoint``
+and ``store``, which is all tables of no service together.
 Services add ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
 """
 
@@ -223,6 +224,7 @@ def _names_by_kind(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
     return {
         "service": [service for _, service in tables_and_services],
         "part": [table if service else None for table, service in tables_and_services],
+        "store": [WHOLE_STORE if table and not service else None for table, service in tables_and_services],
         "table": [None if service else table for table, service in tables_and_services],
     }
 

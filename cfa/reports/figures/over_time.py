@@ -16,12 +16,12 @@ WORST_INTERVALS = 12
 
 
 def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayLine]:
-    """Yield the daily availability of the region and of each service, counting timeouts and the like as failures."""
+    """Yield the daily availability of the region, the store and each service. Timeouts and the like are failures."""
     started_days = [day for day in period.days() if day.start < aggregator.starts.stop]
     starts = np.array(aggregator.starts)
     for key in sorted(aggregator.scopes):
         vantage, kind, scope, level = key
-        if kind not in ("region", "service"):
+        if kind not in ("region", "store", "service"):
             continue
         counts, is_counted = aggregator.scopes[key].by_interval(), ~aggregator.excluded_intervals_of(key)
         for day in started_days:

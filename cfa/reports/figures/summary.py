@@ -21,7 +21,7 @@ from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
 from cfa.services.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
@@ -31,6 +31,7 @@ from fivenines_core.wire.totals import Ints, Totals
 
 BUDGET_SECONDS = 30 * 86400
 WEEKS = 4
+SUMMARISED_KINDS = ("service", "store", "region")
 _BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
 
 ObjectiveOf = Callable[[str, str], float]
@@ -43,14 +44,15 @@ class TimeBins:
         self.edges, self._kinds = sorted(set(edges)), kinds
         self.sums: dict[ScopeKey, Ints] = {}
 
-    def add(self, totals: Totals, *, as_region: bool = False) -> None:
+    def add(self, totals: Totals, *, stands_alone: bool = False) -> None:
         """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
 
-        The region is counted from sums by cell. With ``as_region``, these sums by table stand in for them.
+        The region is counted from sums by cell, and the store from sums by table. A chunk that ``stands_alone`` is the
+        only grouping of its time, and counts for both.
         """
         if not len(totals.key) or totals.start.max() < self.edges[0]:
             return
-        keyed_scopes = list(self._scopes(totals, as_region or totals.kind == "cells"))
+        keyed_scopes = list(self._scopes(totals, stands_alone))
         numbers = np.unique([number for number, _ in keyed_scopes]).astype(np.int64)
         positions = np.full(len(totals.keys), -1)
         positions[numbers] = np.arange(len(numbers))
@@ -65,13 +67,17 @@ class TimeBins:
             if (scope_sums := sums[:, positions[number]].T).any():
                 self.sums[scope] = self.sums.get(scope, 0) + scope_sums
 
-    def _scopes(self, totals: Totals, is_region: bool) -> Iterator[tuple[int, ScopeKey]]:
+    def _scopes(self, totals: Totals, stands_alone: bool) -> Iterator[tuple[int, ScopeKey]]:
         """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""
+        is_region = stands_alone or totals.kind == "cells"
+        has_store = stands_alone or totals.kind == "tables"
         for number, key in enumerate(totals.keys):
             if not is_counted(key):
                 continue
             service = service_of_key(key)
             names = {"region": "" if is_region else None, "service": service}
+            if has_store and not service and not is_check(key.operation):
+                names["store"] = WHOLE_STORE
             if key.table and key.table != service:
                 names["part" if service else "table"] = key.table
             for kind in self._kinds:
@@ -100,7 +106,7 @@ class ReportBins:
         self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
         self.since = until - BUDGET_SECONDS
         self.period_totals = TimeBins((period.start, until), "service", "part", "table")
-        self.recent = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
+        self.recent = TimeBins((self.since, *(week.start for week in self.weeks), until), *SUMMARISED_KINDS)
         self.hours = TimeBins((*range(period.start, until, 3600), until), "service")
         self.trends = TrendCounts(until, DEFAULT_WEEKS, period.zone)
         self.locations = LocationSums(range(period.start, until, INTERVAL_SECONDS))
@@ -115,7 +121,7 @@ class ReportBins:
 
     def add_earlier(self, totals: Totals) -> None:
         """Add sums from before the period, either by table or by cell."""
-        self.recent.add(totals, as_region=True)
+        self.recent.add(totals, stands_alone=True)
         self.trends.add(totals)
 
     @property
@@ -160,11 +166,11 @@ def build_summaries(
     budgets: Mapping[str, float],
     slow: Mapping[str, SlowObjective],
 ) -> Iterator[ScopeSummary]:
-    """Yield the summary of the region and of each service that has a page, each from its preferred source.
+    """Yield the summary of the region, the store and each service that has a page, each from its preferred source.
 
-    ``budgets`` holds the failed probes that each service is allowed in 30 days.
+    ``budgets`` holds the failed probes that the store and each service are allowed in 30 days.
     """
-    keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
+    keys = [key for key in aggregator.scopes if key[1] in SUMMARISED_KINDS]
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
         weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
@@ -172,7 +178,7 @@ def build_summaries(
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = aggregator.scopes[key].by_interval()
-        budget = budgets.get(scope) if (key[0], kind, key[3]) == ("canary", "service", "attempt") else None
+        budget = budgets.get(scope) if (key[0], key[3]) == ("canary", "attempt") else None
         bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
             vantage=key[0],

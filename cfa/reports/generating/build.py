@@ -37,6 +37,7 @@ from cfa.reports.model.sla import (
 )
 from cfa.reports.rendering.layout import counts_requests
 from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.services.budget import full_budgets
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
@@ -170,7 +171,7 @@ def _report_of_counts(
     services = terms.inventory.services
     counted = [name for name in terms.services if name not in services or services[name].is_measured]
     listed = [incident for incident in incidents or () if incident.overlaps(period.start, period.end)]
-    budgets = {name: service.budget_failures for name, service in services.items()}
+    budgets = full_budgets(terms.inventory, terms.objective)
     return Report(
         region=terms.region,
         period=period.name,
@@ -244,7 +245,7 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
 
 
 def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
-    kinds = ("service", "region", "side", "part", "table", "check", "endpoint", "zone")
+    kinds = ("service", "region", "store", "side", "part", "table", "check", "endpoint", "zone")
     return kinds.index(key[1]), key[2], key[0], key[3]
 
 

@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from cfa.reports.figures.summary import worst_first
+from cfa.reports.figures.summary import SUMMARISED_KINDS, worst_first
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import (
     SOURCE_PRIORITY,
@@ -26,20 +26,21 @@ from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.subject import STORE, WHOLE_STORE, service_of
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`, in display order."""
 MIN_COVERAGE = 0.9
 """Below this fraction of observed time, even the shortest summary mentions the coverage."""
 MAX_NAMED_SERVICES = 3
+STORE_TITLE = "DynamoDB store"
 SERVICE_TITLES = ("Checks", "Parts of services")
 TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Locations", "Zones of the servers", "Reads and writes")
 
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """The contents of the page for the region, or for a service that has no uptime, such as a DynamoDB table.
+    """The contents of the page for the store, the region, or for a service that has no uptime, such as a DynamoDB table.
 
     ``figure`` is the availability from the preferred source, and ``others`` holds that from the remaining sources.
     ``summary`` is None if the report came from an older alarm engine.
@@ -98,8 +99,9 @@ def report_title(report: Report) -> str:
     subject = " and ".join(wording.counted(len(names), noun) for noun, names in groups.items() if names)
     if len(names := services | report.jobs.keys()) == 1:
         subject = report.title_of(names.pop())
-    if has_store(report) or not subject:
-        subject = report.region
+    if has_store(report):
+        subject = f"the {STORE_TITLE} and {subject}" if subject else f"the {STORE_TITLE}"
+    subject = subject or report.region
     return report.title or (f"Availability of {subject}" if subject else "Availability")
 
 
@@ -110,10 +112,10 @@ def sources_with_data(report: Report) -> list[str]:
 
 
 def build_headlines(report: Report) -> list[Headline]:
-    """Return a headline for each service without an uptime, worst first, then one for the region if it covers more."""
+    """Return a headline for each service without an uptime, worst first, then one for the store or the region."""
     by_scope: dict[tuple[str, str], dict[str, AvailabilityFigure]] = defaultdict(dict)
     for figure in report.figures:
-        if figure.scope_kind in ("service", "region") and _is_default_view(figure):
+        if figure.scope_kind in SUMMARISED_KINDS and _is_default_view(figure):
             by_scope[figure.scope_kind, figure.scope][figure.source] = figure
     days = defaultdict(list)
     for day in report.days:
@@ -128,23 +130,34 @@ def build_headlines(report: Report) -> list[Headline]:
         by_scope.pop(("service", name), None)
     for (kind, scope), by_source in by_scope.items():
         first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
+        name = _store_name(report) if kind == "store" else scope
+        title = STORE_TITLE if kind == "store" else report.title_of(scope)
         pages.append(
             Headline(
-                name=scope or region_title,
-                title=report.title_of(scope) or region_title,
+                name=name or region_title,
+                title=title or region_title,
                 figure=first,
                 days=tuple(days[kind, scope, first.source]),
                 others=tuple(others),
                 summary=summaries.get((kind, scope)),
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),
-                outages=tuple(outage_rows(notified, scope or None, report)),
+                outages=tuple(outage_rows(notified, name or None, report)),
                 locations=tuple(locations.get(scope, ()) if scope else ()),
             )
         )
     services = [page for page in pages if page.figure.scope_kind == "service"]
     services.sort(key=lambda page: worst_first(page.figure))
+    if store := [page for page in pages if page.figure.scope_kind == "store"]:
+        return services + store
+    # The report of an older alarm engine has the store only as a part of the region.
     show_region = not (services or report.uptime) or has_store(report)
     return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
+
+
+def _store_name(report: Report) -> str:
+    """Return the name under which the report's incidents list the store."""
+    services = {*with_uptime(report), *report.jobs, *(line.scope for line in ranked_totals(report, "service"))}
+    return WHOLE_STORE if STORE in services else STORE
 
 
 def locations_by_service(report: Report) -> dict[str, list[LocationLine]]:
@@ -191,7 +204,7 @@ def verdicts(report: Report) -> str:
     """Count who met their objective. Jobs are mentioned only if there is nothing else."""
     phrases = [_services_outcome(report)]
     if tables := ranked_totals(report, "table"):
-        phrases.append(wording.outcome("table", tables, report.title_of))
+        phrases.append(f"{STORE_TITLE}, {wording.outcome('table', tables, report.title_of)}")
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
     if best_coverage < MIN_COVERAGE:
         phrases.append(wording.coverage(best_coverage))

@@ -12,6 +12,7 @@ from cfa.messages.view import incident_view
 from cfa.services.history import steps_between
 from dashboards.console import incident, incident_page
 from fivenines_core.model.formatting import budget_percent, duration, local_time
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.api_incidents import Incident
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
@@ -44,7 +45,8 @@ async def test_few_services_are_shown_in_detail_with_graphs_that_fit() -> None:
 
 @pytest.mark.slow
 async def test_the_bundled_store_shows_its_zones_tables_and_a_drill() -> None:
-    evaluator, region = Evaluator(CfaConfig()), world.World()
+    evaluator = Evaluator(CfaConfig(inventory=Inventory(store_probes_per_second=72)))
+    region = world.World()
     world.power_off(region, 32, 30, "az1")
     entries = list(region.run(42))
     for entry in (entry for entry in entries if entry.received_at < world.START + 30):

@@ -85,7 +85,7 @@ async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(
     page = render(await report_of(world, sla="dynamodb"))
     assert page.index(">0 %</b>") < page.index("SLA view") < page.index("service credit")
     plain = await report_of(world)
-    assert [one.name for one in build_headlines(plain)] == ["local, everything together"]
+    assert [(one.title, one.figure.n) for one in build_headlines(plain)] == [("DynamoDB store", 9)]
     assert {one.credit_percent for one in plain.figures} == {None}
 
 
