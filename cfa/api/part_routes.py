@@ -91,7 +91,7 @@ class PartsApi:
         if part not in known:
             text = f"{service} has had no requests of the {label} {typed} in 30 days{_suggestions(ranking, part)}"
             raise web.HTTPNotFound(text=text)
-        return json_response(_with_outages(book, part, self._engine.config.inventory.time_zone))
+        return json_response(_with_outages(book, part, ranking.at, self._engine.config.inventory.time_zone))
 
 
 def _search(lines: list[PartUptime], text: str) -> list[PartUptime]:
@@ -106,13 +106,14 @@ def _suggestions(ranking: Ranking, part: str) -> str:
     return f"; try {', '.join(line.part for line in similar[:MAX_SUGGESTIONS])}" if similar else ""
 
 
-def _with_outages(book: PartBook, part: str, time_zone: str) -> PartWithOutages:
+def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str) -> PartWithOutages:
     start, end = book.period
     rows = book.timeline(part).rows(start, end)
     outages = [row for row in reversed(rows) if row.kind != "counted" and row.downtime_seconds]
     return PartWithOutages(
         **msgspec.to_builtins(book.uptime(part)),
         at=end,
+        counted_at=counted_at,
         time_zone=time_zone,
         outages=msgspec.convert(outages[:MAX_OUTAGES], list[PartOutage], from_attributes=True),
         earlier_seconds=sum(row.downtime_seconds for row in outages[MAX_OUTAGES:]),

@@ -43,6 +43,13 @@ def allowance(part: Part) -> str:
     return f"down {duration(part.downtime_seconds)}, {duration(part.downtime_allowed_seconds or 0.0)} allowed"
 
 
+def requests(part: PartWithOutages) -> str:
+    """Return ``20 of 2,000 failed``."""
+    text = f"{part.failed_requests:,} of {part.requests:,} failed"
+    age = part.at - part.counted_at
+    return f"{text} (as of {duration(age)} ago)" if age > CURRENT_SECONDS else text
+
+
 def cause(outage: PartOutage) -> str:
     """Return ``5 % of requests failed for 1 h (servers and clients)``."""
     if outage.kind == "estimated":

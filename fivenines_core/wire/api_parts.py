@@ -43,9 +43,11 @@ class PartWithOutages(Part, frozen=True, kw_only=True):
     """A ``Part`` with its newest 100 ``outages``.
 
     They add up to its downtime with ``earlier_seconds``, of older outages, and ``scattered_seconds``, of other failures.
+    The outages are as of ``at``, and the requests and scattered failures as of ``counted_at``.
     """
 
     at: float
+    counted_at: float
     time_zone: str = "UTC"
     outages: list[PartOutage] = []
     earlier_seconds: float = 0.0

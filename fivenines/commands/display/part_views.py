@@ -37,7 +37,7 @@ def render_part(part: PartWithOutages) -> RenderableType:
         lines.append(_line(f"  {rest}"))
     if part.planned_downtime_seconds:
         lines.append(_line(f"Not counted: {duration(part.planned_downtime_seconds)} down during planned work."))
-    lines.append(_line(f"{part.failed_requests:,} of this {part.label}'s {part.requests:,} requests failed."))
+    lines.append(_line(f"Requests: {part_wording.requests(part)}."))
     return Group(*lines)
 
 

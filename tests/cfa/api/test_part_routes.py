@@ -54,7 +54,7 @@ async def listed(config, query=""):
 
 async def status(config, *arguments):
     return await asyncio.to_thread(
-        CliRunner().invoke, cli.app, ["status", *arguments, "--cfa", f"127.0.0.1:{config.port}"]
+        CliRunner().invoke, cli.app, ["status", *arguments, "--cfa", f"{config.host}:{config.port}"]
     )
 
 
@@ -83,7 +83,7 @@ async def test_status_shows_a_tenant_and_never_calls_a_misspelt_one_healthy(conf
 
 
 async def test_the_console_links_to_a_tenant_of_any_name(config):
-    settings = ConsoleConfig(port=free_port(), cfa=f"http://127.0.0.1:{config.port}")
+    settings = ConsoleConfig(port=free_port(), cfa=f"http://{config.host}:{config.port}")
     ready = asyncio.Event()
     async with engine(config), running(app.run(settings, ready)), aiohttp.ClientSession() as session:
         await ready.wait()
@@ -119,7 +119,7 @@ async def test_the_report_has_every_tenant_and_the_public_one_has_none(config, t
     assert {each.scope for each in report.figures if "/" in each.scope} == {"mail/large", "mail/small"}
     list(write_csv(report, tmp_path / "day"))
     worst, odd, *_ = csv.DictReader((tmp_path / "day-parts.csv").read_text("utf-8-sig").splitlines())
-    assert (worst["part"], worst["downtime_seconds"], worst["uptime_verdict"]) == ("t7", "150.0", "missed")
+    assert (worst["part"], worst["downtime_seconds"], worst["uptime_verdict"]) == ("'t7", "150.0", "missed")
     assert odd["part"] == f"'{ODD_NAME}"
 
 
