@@ -110,18 +110,16 @@ def measure_console(pid: int, engine: int, console: int) -> dict[str, float]:
 
 
 def measure_report(pid: int, folder: Path) -> dict[str, float]:
-    """Write last week's report. Its CPU is that of the command and of the running program together."""
+    """Write last week's report. The memory is that of the command, the running program and its children together."""
     week = Period.last_week(time.time(), "UTC").name
     began = time.monotonic()
-    before = cpu_seconds((pid,))
     arguments = ["report", "--week", week, "--format", "html,json,csv,xlsx", "--out", "report"]
     command = subprocess.Popen([*FIVENINES, *arguments], cwd=folder, stdout=subprocess.DEVNULL)
-    _, command.returncode, usage = os.wait4(command.pid, 0)
-    figures = {
-        "report_s": time.monotonic() - began,
-        "report_cpu_s": usage.ru_utime + usage.ru_stime + cpu_seconds((pid,)) - before,
-        "report_peak_mb": usage.ru_maxrss * 1024 / 1e6,
-    }
+    peak_bytes = 0
+    while command.poll() is None:
+        peak_bytes = max(peak_bytes, memory_bytes((pid, command.pid)))
+        time.sleep(0.1)
+    figures = {"report_s": time.monotonic() - began, "report_peak_mb": peak_bytes / 1e6}
     report = json.loads((folder / "report" / f"fivenines-{week}.json").read_bytes())
     assert len(report["parts"]) == TENANTS
     return figures

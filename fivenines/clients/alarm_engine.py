@@ -37,6 +37,9 @@ if TYPE_CHECKING:
 
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
+MAX_COMPONENTS = 24
+"""A service may have thousands of tenants, which no screen can list."""
+
 
 class EngineUnreachable(Exception):
     """The alarm engine cannot be reached or used; the message gives its address and a suggested fix."""
@@ -109,8 +112,10 @@ class AlarmEngineClient:
         return self._get("/v1/services" + (f"?team={urllib.parse.quote(team, errors='replace')}" if team else ""))
 
     def service(self, name: str) -> ServiceDetail:
-        """Return one service; raise :class:`RequestRejected` if there is none of that name."""
-        return read(self.service_json(name), ServiceDetail)
+        """Return a service with its worst components; raise :class:`RequestRejected` if there is none of that name."""
+        return read(
+            self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}?limit={MAX_COMPONENTS}"), ServiceDetail
+        )
 
     def service_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""

@@ -60,7 +60,7 @@ class Parts(msgspec.Struct, frozen=True, kw_only=True):
     * ``computed_at``: the time of the figures; null while there are none yet. ``problem`` says why they are not renewed.
     * ``counts``: all parts but ``other``, by ``uptime_verdict``. ``summary`` says it in a sentence, with the worst.
     * ``total``: the parts that match the query.
-    * ``overflowing``: the sources that reached ``parts_max`` in the last day. ``warning`` gives the remedy.
+    * ``overflowing``: the sources that have reached ``parts_max``. ``warning`` gives the remedy.
     """
 
     at: float

@@ -237,6 +237,7 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
             "-latency.csv",
             "-locations.csv",
             "-outages.csv",
+            "-parts.csv",
             "-provenance.json",
             "-runs.csv",
             "-totals.csv",
