@@ -64,7 +64,7 @@ def fivenines_command(case: Case, targets: dict[str, list[str]]) -> list[str]:
         "services": {name: {"counters": {"scrape": addresses, **counters}} for name, addresses in targets.items()},
         "state_dir": str(case.folder / "state"),
         "canary": {"admin_ports": {"local": free_port()}},
-        "collector": {"port": case.port, "scrape_interval_seconds": SCRAPE_SECONDS, "read_token_file": str(token_file)},
+        "collector": {"port": case.port, "scrape_interval_seconds": SCRAPE_SECONDS, "token_file": str(token_file)},
         "cfa": {"port": free_port()},
         "console": {"port": free_port()},
     }
@@ -135,6 +135,9 @@ def measure(cases: list[Case]) -> None:
         for case in cases:
             start(case, stack)
         time.sleep(WARM_UP_SECONDS)
+        for case in cases:
+            if not case.replicas[0].pages:
+                raise RuntimeError(f"{case.program} does not scrape:\n{(case.folder / 'log').read_text()}")
         before = [case.totals() for case in cases]
         time.sleep(TOGETHER_SECONDS)
         for case, earlier in zip(cases, before, strict=True):
@@ -156,6 +159,8 @@ def run() -> Result:
     for case in cases:
         cells = "{pages_per_second:9.1f}{core_percent:13.1f}{mb:13.0f}".format(**case.figures)
         lines.append(f"{case.tenants:<9}{case.program:<10}{cells}")
+        if case.figures["pages_per_second"] < 0.95 * SERVICES * REPLICAS / SCRAPE_SECONDS:
+            lines[-1] += "  missed scrapes; do not compare it"
         figures |= {f"{case.program}_{name}_{case.tenants}": value for name, value in case.figures.items()}
     ours = figures.get("fivenines_core_percent_200")
     theirs = figures.get("prometheus_core_percent_200")

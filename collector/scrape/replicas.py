@@ -68,9 +68,8 @@ class Replicas:
     def is_in_doubt(self, page: ProcessSnapshot) -> bool:
         """Return True if a burst is needed before the page is counted: it is a new replica's, or counters jumped."""
         replica = self._replica_of(page)
-        if self.is_indistinct(page):
-            return False
-        return replica is None or _has_fallen(replica.page, page) or _is_leap(replica.baseline, _total(page.counts))
+        is_odd = replica is None or _has_fallen(replica.page, page) or _is_leap(replica.baseline, _total(page.counts))
+        return is_odd and not self.is_indistinct(page)
 
     def learn(self, pages: Sequence[ProcessSnapshot], at: float) -> None:
         """Learn the replicas from pages that were fetched one right after the other."""

@@ -54,7 +54,10 @@ class ScrapedServer(Protocol):
     """One scrape target, with the baseline of its counters."""
 
     target: ScrapeTarget
-    limits: FetchLimits
+
+    @property
+    def limits(self) -> FetchLimits:
+        """The limits of the next fetch."""
 
     @property
     def url(self) -> str:

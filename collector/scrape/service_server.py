@@ -22,11 +22,13 @@ from collector.scrape.observers import Observer
 from collector.scrape.parts import ServiceComponents
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.replicas import INDISTINCT, Replicas
-from collector.scrape.server import PAGE_LIMITS, ScrapeResult
+from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
 
+PARTS_PER_SECOND = 1000
+"""For this many parts, a page may take a second and have a further MiB."""
 _VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
 
 
@@ -41,8 +43,6 @@ class Sampling(NamedTuple):
 class ServiceServer:
     """A scrape target of a user's service, which turns its counters into ledger readings."""
 
-    limits = PAGE_LIMITS
-
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, components: ServiceComponents) -> None:
         self.target = target
         self.observer = Observer(target.name, target.zone)
@@ -50,6 +50,14 @@ class ServiceServer:
         self._reader = PageReader(counters)
         self._replicas = Replicas()
         self._versions = VersionLimiter()
+
+    @property
+    def limits(self) -> FetchLimits:
+        """The usual limits, but wider ones for a page with thousands of parts, which takes its server seconds to write."""
+        scale = self._config.parts_max / PARTS_PER_SECOND
+        if scale < 1:
+            return PAGE_LIMITS
+        return FetchLimits(bytes_max=PAGE_LIMITS.bytes_max + round(scale * 1024 * 1024), timeout_seconds=scale)
 
     @property
     def url(self) -> str:

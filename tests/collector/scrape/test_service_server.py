@@ -155,3 +155,24 @@ def test_durations_of_successes_are_in_the_ledgers_buckets(name: str, unit: floa
     assert {bound: count for bound, count in zip((*LATENCY_BOUNDS_MS, "more"), reading.latency, strict=True) if count} == {
         1: 2, 200: 2, 500: 2, 1000: 2,
     }  # fmt: skip
+
+
+def test_parts_max_raises_the_limit_and_the_counts_say_when_it_is_reached():
+    def routes(count, value):
+        return "".join(f'shop_requests_total{{code="200",route="r{n}"}} {value}\n' for n in range(count))
+
+    ledger = Ledger(parts_max=300)
+    ledger.read(routes(300, 1))
+    (within,) = ledger.read(routes(300, 2)).by_part
+    (beyond,) = ledger.read(routes(302, 3)).by_part
+    assert (within.has_overflowed, beyond.has_overflowed) == (False, True)
+    assert ledger.counts["shop/r299"] == {"success": 2}
+    assert ledger.counts["shop/other"] == {"success": 6}
+
+
+@pytest.mark.parametrize("end", ["", "\r", " ", " 1700000000000", "\t1700000000000", ' # {trace_id="a b"} 99'])
+def test_a_known_sample_has_the_same_value_whatever_follows_it(end):
+    ledger = Ledger()
+    for value, after in ((1, ""), (3, end), (7, end), (8, "")):
+        ledger.read(f'shop_requests_total{{code="200",route="a}} 5"}} {value}{after}\n')
+    assert ledger.counts == {"shop/a} 5": {"success": 7}}
