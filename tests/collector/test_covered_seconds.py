@@ -39,7 +39,7 @@ def test_a_page_covers_the_time_since_its_replicas_last_stored_page():
 
     def covered(started_at, count, **options):
         page = f'process_start_time_seconds {started_at}\nshop_requests_total{{code="200"}} {count}\n'
-        return [reading.covered_seconds for reading in ledger.read(page, **options).readings]
+        return [reading.covered_seconds for reading in ledger.read(page, **options).by_part]
 
     assert covered(100, 10) == covered(200, 10) == []
     assert covered(100, 11) == [4]

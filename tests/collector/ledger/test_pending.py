@@ -107,7 +107,7 @@ def test_memory_is_bounded_and_every_probe_is_counted_or_unobserved(tmp_path, mo
         assert len(ledger.feed_tail().rows) < 10
         held = ledger._pending
     assert len(held.failures) < 10
-    counted = sum(sum(row[:7]) for rows in held.counts.values() for row in rows.values())
+    counted = sum(sum(row[:7]) for rows in held.counts().values() for row in rows.values())
     assert 0 < counted < 200
     assert counted + sum(held.unobserved.values()) == 600
 
