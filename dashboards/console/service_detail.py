@@ -127,6 +127,12 @@ def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Windo
     return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
 
 
+def table_objective(service: ServiceDetail, table: str | None) -> float:
+    """Return a table's own objective, or else that of its service."""
+    own = (part.objective for part in service.parts if part.objective and part.scope.get("table") == table)
+    return next(own, service.objective)
+
+
 def tables_heading(service: ServiceDetail) -> str:
     """Return the heading above :func:`tables`, such as "By tenant"."""
     if not service.has_uptime:

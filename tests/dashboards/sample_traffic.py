@@ -54,6 +54,7 @@ def store() -> dict[str, Any]:
     ]
     zones[0] |= {"bad": 1_004, "verdict": "breach"}
     parts = counted(("orders", "sessions"), ("canary", "server", "customer"))
+    parts[1]["objective"] = 0.99999
     row = sample_services.row("store", 1_001, kind="store", has_uptime=False, **sample_services.NO_UPTIME)
     return row | {"zones": zones, "parts": parts, "windows": WINDOWS}
 

@@ -22,9 +22,9 @@ class Stroke(NamedTuple):
 
 STROKES = {"checks": Stroke("#a9c3ee", 7), "servers": Stroke("#e6a422", 3.5), "clients": Stroke("#1f6f78", 1.3)}
 """Each line is thinner than the one beneath it, so that all three show where they agree."""
-_PLOT_WIDTH = 780
+_PLOT_WIDTH = 420
 _PLOT_HEIGHT = 100
-_VIEW_BOX = "-68 -10 856 136"
+_VIEW_BOX = "-68 -10 496 136"
 """The plot, with room for its labels to the left and below."""
 
 
@@ -37,7 +37,7 @@ def source_chart(sources: Sequence[SourceHistory], period: Period) -> str:
         path = step_path(source.steps, floor, 1.0, _PLOT_WIDTH)
         elements.append(f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="{width}"/>')
     return (
-        f'<svg class="strip" viewBox="{_VIEW_BOX}" role="img" font-family="sans-serif"'
+        f'<svg class="chart" viewBox="{_VIEW_BOX}" role="img" font-family="sans-serif"'
         f' aria-label="Uptime by source over time">{"".join(elements)}</svg>'
     )
 
@@ -51,6 +51,6 @@ def _uptime_axis(floor: float) -> Iterator[str]:
 
 def _time_axis(source: SourceHistory, period: Period) -> Iterator[str]:
     seconds = len(source.steps) * source.step_seconds
-    for fraction, anchor in ((0.0, "start"), (0.25, "middle"), (0.5, "middle"), (0.75, "middle"), (1.0, "end")):
+    for fraction, anchor in ((0.0, "start"), (0.5, "middle"), (1.0, "end")):
         label = period.format_time(source.start + fraction * seconds)
         yield svg_text(fraction * _PLOT_WIDTH, _PLOT_HEIGHT + 20, label, anchor)

@@ -32,3 +32,8 @@ async def test_all_healthy_never_stands_above_a_red_tile():
     (home,) = await pages(samples.state("well") | {"services": [sample_traffic.store()]}, "/")
     assert "tile breach" in home
     assert text_of(home).startswith("No open incident store: Some probes failed in the last minute.")
+
+
+async def test_each_table_has_its_own_objective():
+    for page in await pages(sample_traffic.few_services(), "/", "/services/store"):
+        assert not missing(page, "orders objective 99.999 %", "sessions objective 99.9 %")

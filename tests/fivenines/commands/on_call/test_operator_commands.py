@@ -117,7 +117,7 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     window = ("--for", "2h", "--by", "ann", "--exclude")
     status, made = run(config, "maintenance", "add", "--scope", "zone=az2", "--comment", "power works", *window)
     assert status == 0, made
-    assert "exclusion 1 of the ledger" in made
+    assert made.endswith("Downtime within the window does not count against uptime.\n")
     assert run(config, "maintenance", "expire", made.split(";")[0], "--by", "bob")[0] == 0
     assert "five-minute interval" in made
     for scope in ("zone=az*", "zone=az1 --scope endpoint=fips", "service=a,b --anyway", "zone=az1 --repeat daily"):
