@@ -23,6 +23,7 @@ from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
+from fivenines_core.wire.part_detail import small_parts_of
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 ScopeKey = tuple[str, str, str, str]
@@ -276,7 +277,9 @@ class NamedSums:
         by_name: dict[str, int] = {}
         for (_, _, name), count in zip(self._indexes, bad.tolist(), strict=True):
             by_name[name] = max(by_name.get(name, 0), count)
-        shown = set(sorted(by_name, key=lambda name: (-by_name[name], name))[:limit])
+        # Where small parts were added up, no part of that service is sure to have all its intervals.
+        complete = [name for name in by_name if small_parts_of(name) not in by_name]
+        shown = set(sorted(complete, key=lambda name: (-by_name[name], name))[:limit])
         return [key for key in self._indexes if key[2] in shown], len(by_name)
 
     def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, Ints, NDArray[np.integer]]]:
