@@ -242,6 +242,11 @@ class Triage:
                 waiting.append(triaged.incident)
         return waiting
 
+    def is_explained(self, incident: Incident) -> bool:
+        """Return whether an incident is muted only by others that have paged for the same failures."""
+        muted_by = self.view(incident).muted_by
+        return bool(muted_by) and mute_reason(muted_by, self.mutes) == "explained"
+
     def view(self, incident: Incident) -> Incident:
         """Return an incident with its alerts, acknowledgement, mutes and operator notes merged in."""
         triaged = self.incidents.get(incident.id)

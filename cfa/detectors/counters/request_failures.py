@@ -253,11 +253,12 @@ class RequestFailureDetector:
     def _is_already_reported(self, alert: CounterAlert, incident: Incident, at: float) -> bool:
         """Return whether an incident that has paged explains ``incident``, or another with the same scope is open."""
         if self._cause_ids(alert, incident, at):
-            alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
             return True
         if self.inherited.has_reported(alert, incident.severity, self.counter_set):
             return True
-        return any(other.state == "open" and other.scope == incident.scope for other in self.alerts.all_incidents)
+        # The other vantage's incident reports nothing while a cause explains it, and that cause does not explain this.
+        same = [other for other in self.alerts.all_incidents if other.state == "open" and other.scope == incident.scope]
+        return any(not self._triage.is_explained(other) for other in same)
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
@@ -293,6 +294,8 @@ class RequestFailureDetector:
         if self.counter_set.is_part[alert.rows].any():
             # A failing zone or region of the store may explain any table, but says nothing about a service.
             causes = [cause for cause in causes if cause.table is not None]
+        if causes:
+            alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
         return [cause.id for cause in causes]
 
     def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:

@@ -34,9 +34,13 @@ def test_the_version_pages_once_and_resolves_across_a_restart():
 
 @PROOF
 @EVERY_ORDER
-@pytest.mark.parametrize(("lag", "seed"), [(0, 2), (5, 3), (10, 4)])
+@pytest.mark.parametrize(("lag", "seed"), [(0, 2), (5, 3), (7, 4)])
 def test_the_version_pages_once_in_every_order(order, lag, seed):
     assert StoreStory(bad_version(), order=order, lag=lag, seed=seed).play(230) == [VERSION]
+
+
+def test_tables_page_if_the_probes_arrive_too_late_to_be_evidence():
+    assert StoreStory(bad_version(), order=SOURCES[::-1], lag=10).play(70)[0] == ORDERS
 
 
 def test_a_table_that_fails_by_itself_beside_the_version_pages_at_once():
@@ -108,7 +112,7 @@ def test_silenced_tables_do_not_make_the_version_page():
 
 @pytest.mark.parametrize(("end", "paged_by"), [(FOREVER, 111), (55, 71)])
 def test_a_table_pages_if_the_probes_locate_nothing(end, paged_by):
-    blip = Fault(lambda request: request == ("canary", "az1-router-1", "write"), 1.0, 45, 46)
+    blip = Fault(lambda request: (request.table, request.operation) == ("canary", "write"), 0.3, 45, 46)
     writes_of_orders = Fault(lambda request: (request.table, request.operation) == ("orders", "write"), 0.04, 20, end)
     story = StoreStory(blip, writes_of_orders)
     assert story.play(55) == []

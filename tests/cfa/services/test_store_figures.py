@@ -73,7 +73,7 @@ def test_console_and_report_give_the_same_budget_whatever_fails_beside_the_store
     store = store_after(dns_outage(), config)
     assert store.budget_failures == pytest.approx(budget)
 
-    of_shop = structs.replace(next(iter(table_rows("shop"))), counts={Outcome.SERVER_FAULT: 999})
+    of_shop = structs.replace(next(iter(table_rows("shop"))), start=WEEK.start, counts={Outcome.SERVER_FAULT: 999})
     counts = {Outcome.SUCCESS: store.good, Outcome.UNREACHABLE: store.bad}
     of_store = structs.replace(of_shop, series=replace(of_shop.series, table="canary"), counts=counts)
     report = build_report(ReportTerms.of(config), WEEK, [of_shop, of_store], now=at(7, 8))
