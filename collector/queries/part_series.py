@@ -114,7 +114,12 @@ def dated(table: Table, start: int, version: int) -> Table:
 
 def summed_over_time(tables: Iterable[Table], start: int) -> Table:
     """Add up dated tables of outcomes, one at a time. The sums are dated ``start``, and claim no sealed version."""
-    sums: Table = np.zeros((_OUTCOMES.stop, 0), np.int64)
+    sums = np.zeros((len(OUTCOMES), 0), np.int64)  # indexed by outcome, and by id and flags as one code
     for table in tables:
-        sums = sum_tables([sums, table[:START]])
-    return dated(sums, start, version=0)
+        codes = table[_ID] * FLAGS + table[_FLAGS]
+        if (missing := codes.max(initial=0) + 1 - sums.shape[1]) > 0:
+            sums = np.pad(sums, ((0, 0), (0, missing)))
+        for of_outcome, counts in zip(sums, table[_OUTCOMES], strict=True):
+            of_outcome[codes] += counts
+    used = np.flatnonzero(sums.any(axis=0))
+    return dated(np.concatenate([np.divmod(used, FLAGS), sums[:, used]]), start, version=0)

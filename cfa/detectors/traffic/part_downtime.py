@@ -36,7 +36,7 @@ class _PartMeter(MeasuredFailure, kw_only=True):
         self.requests = failure.counted.requests
         _, failed_until = failure.counted.last_failing
         self.until = max(self.unsettled_since, failed_until)
-        self.measure(self.counts, known, now)
+        self.measure(_with_healthy_edges(self.counts, failure), known, now)
         self.counts.condense(self, now)
         self.settled.ended = _condensed(self.settled.ended)
 
@@ -96,6 +96,23 @@ def _ticks_after(failure: PartFailure, known_requests: int) -> list[Tally]:
         first -= 1
         missing -= failure.recent[first].requests
     return failure.recent[first:]
+
+
+def _with_healthy_edges(counts: RecentCounts, failure: PartFailure) -> RecentCounts:
+    """Add the good requests that the ticks before and after a failure have counted within its time.
+
+    If replicas are sampled in turn, their counts overlap. On average, half the requests of such an overlap are in the
+    healthy tick. Without them, a failure that is sampled once a minute would be charged 20 s too much.
+    """
+    overlaps = [(failure.counted.since, failure.worked_at)]
+    if failure.quiet.requests:
+        overlaps.append((failure.quiet.since, failure.counted.until))
+    complete = RecentCounts(list(counts.counts))
+    for since, until in overlaps:
+        good = round(failure.usual_per_second * (until - since) / 2)
+        if good > 0:
+            complete.add((since, until), good, 0)
+    return complete
 
 
 def _split_at_failures(tick: Tally) -> Iterator[tuple[Span, int, int]]:

@@ -3,6 +3,8 @@
 import pytest
 
 from cfa.detectors.traffic import part_downtime
+from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.tally import Tally
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.parts.book import PartBook
 from cfa.services.parts.counts import PartCounts
@@ -28,6 +30,17 @@ def test_the_smallest_tenants_fault_is_charged_to_it_alone_at_any_rate_of_sample
     story.play(94)
     story.play(100, failing(1.0, part="elm"))
     assert downtime_by_part(story) == {"elm": pytest.approx(100, abs=3)}
+
+
+def test_replicas_that_are_sampled_in_turn_do_not_lengthen_a_failure():
+    """Each of three replicas has a request a second, and is sampled once a minute. All fail for 100 s."""
+    failure = PartFailure(found_at=START + 20, worked_at=START, usual_per_second=3)
+    named = part_downtime.NamedParts("outage", START - 40)
+    for until in range(20, 260, 20):
+        bad = max(0, min(until, 100) - max(until - 60, 0))
+        failure.add(Tally.of_count(60 - bad, bad, (START + until - 60, START + until)), allowed=0.0001)
+        named.follow({"elm": failure}, (), {}, START + until)
+    assert sum(stretch.seconds for stretch in named.stretches()["elm"]) == pytest.approx(100, abs=3)
 
 
 def test_slow_counts_add_nothing_to_an_outage_of_the_checks():
