@@ -1,0 +1,45 @@
+"""A service with more tenants than ``parts_max`` says so, and the engine's metrics have no series for any tenant."""
+
+import asyncio
+import json
+import signal
+
+import aiohttp
+import pytest
+
+from benchmarks.tenant_pages import COUNTER, Replica, serving
+from tests.cfa.shell_world import eventually
+from tests.dashboards.console.page_support import text_of
+from tests.end_to_end.conftest import start
+from tests.ports import free_port
+
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="traffic")]
+
+REMEDY = "Raise services.api.counters.parts_max."
+
+
+async def test_the_console_and_status_name_the_setting_to_raise(tmp_path):
+    ports = {component: free_port() for component in ("collector", "cfa", "console")}
+
+    async def get(component: str, path: str) -> str:
+        async with aiohttp.request("GET", f"http://127.0.0.1:{ports[component]}{path}") as response:
+            return await response.text()
+
+    async def is_on_the_page() -> bool:
+        page = text_of(await get("console", "/services/api"))
+        return REMEDY in page and "of 250 tenants" in page
+
+    with serving(Replica(300, seed=1)) as address:
+        counters = {"scrape": address, "total": COUNTER, "bad": 'code=~"5.."', "part": "tenant", "parts_max": 250}
+        config = {"services": {"api": {"counters": counters}}} | {name: {"port": port} for name, port in ports.items()}
+        (tmp_path / "fivenines.yaml").write_text(json.dumps(config), encoding="utf-8")
+        fivenines = await asyncio.to_thread(start, tmp_path)
+        try:
+            await eventually(is_on_the_page, 120)
+            status = await asyncio.to_thread(fivenines.command, "status", "api")
+            metrics = await get("cfa", "/metrics")
+        finally:
+            await asyncio.to_thread(fivenines.stop, signal.SIGTERM)
+    assert REMEDY in " ".join(status.stdout.split())
+    assert "of 250 tenants" in status.stdout
+    assert "tenant-" not in metrics
