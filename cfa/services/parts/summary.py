@@ -34,7 +34,12 @@ def summary_of(lines: Sequence[PartUptime]) -> str:
         return f"0 {of_all} missed, but the requests under “{OTHER}” did"
     if counts["met"]:
         return f"{counts['met']:,} {of_all} met the objective"
-    return f"0 {of_all} missed in the time that was watched"
+    text = f"0 {of_all} missed in the time that was watched"
+    # In a short time, even a tenant that was wholly down may not have spent the budget of the period.
+    lowest = lines[0]
+    if lowest.uptime is not None and lowest.uptime < lowest.objective:
+        return f"{text}, but {lowest.part} is at {percent(lowest.uptime)}"
+    return text
 
 
 def overflow_warning(service: str, label: str, sources: Sequence[TrafficSource]) -> str:

@@ -3,11 +3,13 @@
 from collections.abc import Iterator
 
 from rich.console import Group, RenderableType
+from rich.padding import Padding
+from rich.table import Table
 from rich.text import Text
 
-from dashboards.console import part_wording, wording
+from dashboards.console import part_wording
 from fivenines.commands.display.views import escape_for_terminal
-from fivenines_core.model.formatting import duration, percent
+from fivenines_core.model.formatting import duration, local_time, percent
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 MAX_OUTAGES = 15
@@ -26,19 +28,26 @@ def render_part(part: PartWithOutages) -> RenderableType:
     """Render one part's figure, and the rows that add up to its downtime."""
     uptime = "no data" if part.uptime is None else percent(part.uptime)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
-    lines = [
+    lines: list[RenderableType] = [
         _line(f"{part.service}/{part.part}   {uptime}   {part_wording.verdict(part)}", style),
         _line(f"Objective: {part.objective * 100:.10g} % in 30 days; {part_wording.allowance(part)}."),
     ]
-    for outage in reversed(part.outages[:MAX_OUTAGES]):
-        began = wording.minute(outage.began_at, part.time_zone)
-        lines.append(_line(f"  {began}   {duration(outage.downtime_seconds):<11}  {part_wording.cause(outage)}"))
+    if part.outages:
+        lines.append(_outage_rows(part))
     if rest := part_wording.remaining_downtime(part, MAX_OUTAGES):
         lines.append(_line(f"  {rest}"))
     if part.planned_downtime_seconds:
         lines.append(_line(f"Not counted: {duration(part.planned_downtime_seconds)} down during planned work."))
     lines.append(_line(f"Requests: {part_wording.requests(part)}."))
     return Group(*lines)
+
+
+def _outage_rows(part: PartWithOutages) -> RenderableType:
+    rows = Table.grid(padding=(0, 3))
+    for outage in reversed(part.outages[:MAX_OUTAGES]):
+        began = local_time(outage.began_at, part.time_zone, now=part.at)
+        rows.add_row(began, duration(outage.downtime_seconds), _line(part_wording.cause(outage)))
+    return Padding.indent(rows, 2)
 
 
 def _line(text: str, style: str = "") -> Text:

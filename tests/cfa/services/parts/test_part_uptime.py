@@ -134,3 +134,10 @@ async def test_a_source_that_does_not_name_a_part_does_not_charge_its_fault_agai
 async def test_the_summary_names_the_worst(failing, expected):
     parts = await parts_of([servers(0, 100, 0), *(servers(0, 0, 100, f"shop/{name}") for name in failing)])
     assert summary_of(sorted(map(parts.uptime, parts.parts()), key=worst_first)) == expected
+
+
+async def test_the_summary_names_a_bad_part_that_has_not_spent_the_budget_yet():
+    parts = await parts_of([servers(0, 99, 1)], watched=WatchedTime(traffic={"shop": [(START, START + 300)]}))
+    assert (
+        summary_of([parts.uptime("acme")]) == "0 of 1 tenant missed in the time that was watched, but acme is at 99 %"
+    )
