@@ -134,6 +134,7 @@ def measure(folder: Path, service_count: int) -> dict[str, float]:
         ports = {component: free_port() for component in ("collector", "cfa", "console")}
         config = {
             "services": {name: service_settings(TENANTS // service_count, stack) for name in services},
+            "state_dir": str(state),
             "canary": {"admin_ports": {"local": free_port()}},
             **{component: {"port": port} for component, port in ports.items()},
         }
