@@ -169,8 +169,7 @@ class CollectorApi:
     @web.middleware
     async def _serve_current_data(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Commit pending results before a query, and have the ledger repaired if the query finds it damaged."""
-        is_query = request.method == "GET" and not request.path.startswith("/v1/counters")
-        if is_query and request.path not in _QUERIES_WITHOUT_COMMIT:
+        if self._needs_commit(request):
             await self._writer.commit_pending()
         try:
             return await handler(request)
@@ -178,6 +177,15 @@ class CollectorApi:
             if is_damage(error):
                 await self._writer.report_damage(str(error))
             raise StorageUnavailableError(f"the ledger cannot be read: {error}") from error
+
+    def _needs_commit(self, request: web.Request) -> bool:
+        is_query = request.method == "GET" and not request.path.startswith("/v1/counters")
+        if not is_query or request.path in _QUERIES_WITHOUT_COMMIT:
+            return False
+        # A commit writes a row for each part. With thousands, an open console would keep the writer busy, and delay
+        # pages. Graphs and uptime then make do with the regular commit of each minute.
+        is_for_figures = request.path in ("/v1/points", "/v1/unobserved") or "parts" in request.query
+        return not (is_for_figures and self._reader.has_many_parts)
 
     def _is_reader_lease_request(self, request: web.Request) -> bool:
         """Return whether this is a lease request made with the read token.

@@ -108,6 +108,11 @@ class LedgerReader:
         read_interval = partial(self._read_with_exclusions, max_version=None, summary=True)
         self._part_rollups = PartRollups(self._path.parent, self._series, read_interval)
 
+    @property
+    def has_many_parts(self) -> bool:
+        """True if earlier queries have found a service with more parts than the default limit."""
+        return self._part_rollups.parts.has_many_parts
+
     def close(self) -> None:
         """Wait for running queries and close the connections."""
         for threads in (self._feed_thread, self._query_thread, self._history_threads):

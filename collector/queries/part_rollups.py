@@ -1,6 +1,6 @@
 """Answer the queries that need little detail of services' parts, without reading every part's counts (shell).
 
-One interval of 10,000 tenants takes 20 ms to read, so a month would take minutes. The collector therefore reduces each
+One interval of 10,000 tenants has 40,000 rows, so a month would take minutes to read. The collector therefore reduces each
 finished hour once, and stores the result as a *roll-up*. Everything here runs on the reader's query thread.
 """
 
@@ -26,8 +26,8 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 HOUR = 3600
 CACHED_INTERVALS_MAX = 48
-OPEN_SECONDS_PER_ROW = 0.0005
-"""An open interval is read again after this time for each of its rows: 20 s for 40,000, and at once for a few."""
+OPEN_SECONDS_PER_ROW = 0.001
+"""An open interval is read again after this time for each of its rows: 40 s for 40,000."""
 _SEALED = (
     "SELECT start, max(version), max(sealed_at) FROM ("
     "SELECT start, version, sealed_at FROM sealed WHERE start >= ?1 AND start < ?2"
@@ -61,15 +61,15 @@ class PartRollups:
 
     def __init__(self, folder: Path, series: Mapping[int, Series], read_interval: ReadInterval) -> None:
         self._file = RollupFile(folder)
-        self._parts = PartSeries(series)
+        self.parts = PartSeries(series)
         self._read_interval = read_interval
         self._cache: dict[tuple[int, int], _Cached] = {}
         """The latest intervals in the detail ``large``, by start and version. One page asks for each several times."""
 
     def details(self) -> tuple[PartDetail, ...]:
         """Return the details that leave anything out of this ledger."""
-        self._parts.update()
-        return ("failing", "summed", "large") if self._parts.has_many_parts else ("failing", "summed")
+        self.parts.update()
+        return ("failing", "summed", "large") if self.parts.has_many_parts else ("failing", "summed")
 
     # --- Reading ---
 
@@ -87,7 +87,7 @@ class PartRollups:
                 yield self._reduce_interval(database, detail, start, local[start])
 
         tables = [summed_over_time(read_tables(), starts.start)] if detail == "summed" else list(read_tables())
-        return frozenset(rolled_up.union(local)), self._parts.totals(kind, tables)
+        return frozenset(rolled_up.union(local)), self.parts.totals(kind, tables)
 
     def _read_rollups(
         self, database: sqlite3.Connection, detail: PartDetail, starts: range
@@ -107,8 +107,8 @@ class PartRollups:
         if detail == "large" and cached and time.monotonic() < cached.expires_at:
             return cached.table
         version, table = self._read_interval(database, start)
-        self._parts.update()
-        reduced = dated(self._parts.reduce(table, detail), start, version)
+        self.parts.update()
+        reduced = dated(self.parts.reduce(table, detail), start, version)
         if detail == "large":
             seconds = math.inf if version else OPEN_SECONDS_PER_ROW * table.shape[1]
             self._cache[start, version] = _Cached(reduced, time.monotonic() + seconds)
@@ -147,9 +147,9 @@ class PartRollups:
         reduced: dict[PartDetail, list[Table]] = {detail: [] for detail in self.details()}
         for start in _intervals_of(hour):
             version, table = self._read_interval(database, start)
-            self._parts.update()
+            self.parts.update()
             for detail, own in reduced.items():
-                own.append(dated(self._parts.reduce(table, detail), start, version))
+                own.append(dated(self.parts.reduce(table, detail), start, version))
             reduced["summed"] = [summed_over_time(reduced["summed"], hour)]
         has_changed = self._finished_hours(database, hour, hour + HOUR).get(hour) != before
         if before and before.is_local and not has_changed:

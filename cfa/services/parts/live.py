@@ -26,6 +26,7 @@ REST_SECONDS_PER_PART = 0.03
 KEPT_SECONDS = 1_800.0
 """A result is dropped at this age, which also frees its memory."""
 STEP_SECONDS = 0.005
+"""Work and sleep alternate at this pace. Yielding to the loop alone would starve the threads that store results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +105,7 @@ class LiveParts:
         for part in parts.parts():
             lines.append(parts.uptime(part))
             if time.monotonic() - paused_at >= STEP_SECONDS:
-                await asyncio.sleep(0)  # no page must wait for this
+                await asyncio.sleep(STEP_SECONDS)
                 paused_at = time.monotonic()
         _, at = parts.period
         return Ranking(at, sorted(lines, key=worst_first), counts)
