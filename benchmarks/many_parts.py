@@ -85,12 +85,12 @@ def wait_until(condition: Callable[[], object]) -> None:
 
 
 def measure_console(pid: int, engine: int, console: int) -> dict[str, float]:
-    """Return the cost of ranking the first service's tenants, and the times of its pages."""
+    """Return the time to rank the first service's tenants, and the times of its pages."""
     wait_until(lambda: json.loads(get(engine, "/v1/services/service-0?limit=0"))["uptime"])
     figures = {"before_ranking_mb": memory_bytes((pid,)) / 1e6}
-    before = cpu_seconds((pid,))
+    began = time.monotonic()
     wait_until(lambda: json.loads(get(engine, "/v1/services/service-0/parts"))["computed_at"])
-    figures["first_ranking_cpu_s"] = cpu_seconds((pid,)) - before
+    figures["first_ranking_s"] = time.monotonic() - began
     for name, path in {"service": "", "search": "/parts?q=tenant-19", "tenant": "/part?part=tenant-1999"}.items():
         seconds = []
         cpu = 0.0
@@ -102,7 +102,8 @@ def measure_console(pid: int, engine: int, console: int) -> dict[str, float]:
             seconds.append(time.monotonic() - began)
             cpu += cpu_seconds((pid,)) - before
         figures[f"{name}_page_median_s"] = statistics.median(seconds)
-        figures[f"{name}_page_max_s"] = max(seconds)
+        figures[f"{name}_page_first_s"] = seconds[0]
+        figures[f"{name}_page_later_max_s"] = max(seconds[1:])
         figures[f"{name}_page_cpu_s"] = cpu / PAGE_VIEWS
     figures["engine_metrics_lines"] = get(engine, "/metrics").count(b"\n")
     figures["after_pages_mb"] = memory_bytes((pid,)) / 1e6

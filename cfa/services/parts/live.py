@@ -25,7 +25,7 @@ REST_SECONDS_PER_PART = 0.03
 """The pause between two computations: five minutes for 10,000 parts."""
 KEPT_SECONDS = 1_800.0
 """A result is dropped at this age, which also frees its memory."""
-STEP_SECONDS = 0.005
+STEP_SECONDS = 0.02
 """Work and sleep alternate at this pace. Yielding to the loop alone would starve the threads that store results."""
 
 
