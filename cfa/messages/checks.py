@@ -45,7 +45,7 @@ def describe_checks(situation: Situation) -> Description:
         lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
         services=tuple(names),
         rows=tuple(rows) if len(parts) > 1 else (),
-        facts=(*responses, *_traffic_facts(failing), *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
+        facts=(*responses, *_traffic_facts(situation.inventory, failing), *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
         steps=tuple(_steps(situation, failing)),
     )
 
@@ -227,10 +227,16 @@ def _request_of(inventory: Inventory, part: AffectedService, check: str) -> str:
     return short_request(service.checks[check].request or check)
 
 
-def _traffic_facts(failing: Sequence[AffectedService]) -> Iterator[Fact]:
+def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> Iterator[Fact]:
     """Yield what the real requests of a single service show. Without a failing check, the lead says who sees it."""
     part = failing[0]
-    if len(failing) > 1 or part.traffic is None:
+    if len(failing) > 1:
+        return
+    if part.traffic is None:
+        # Counts arrive later than probes, so it is too soon to say that the other sources see nothing.
+        service = inventory.services.get(part.service)
+        if service and service.part_labels:
+            yield Fact("Seen by", "checks")
         return
     if part.checks:
         yield Fact("Traffic", who_sees_it(part.traffic))
