@@ -5,12 +5,12 @@ its uptime and remaining budget. It has at most 23 lines, so that it fits a stan
 """
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from dashboards.console import jobs, locations, wording
+from dashboards.console import jobs, locations, sources, wording
 from dashboards.console.overview import page_countdown, page_rule
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
@@ -76,13 +76,17 @@ def _fleet_warnings(fleet: Fleet | None) -> list[str]:
     return [f"{_plain(sentence)}: see fivenines locations" for sentence in sentences]
 
 
-def render_service_detail(row: ServiceDetail, figures: ByLocation | None = None, width: int = 80) -> RenderableType:
+def render_service_detail(
+    row: ServiceDetail, figures: ByLocation | None = None, width: int = 80, about_parts: Iterable[Text] = ()
+) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
     return Group(
         *_table([row], row, width),
         *_uptime_lines(row),
+        *_source_lines(row),
+        *about_parts,
         *_pending_lines([row], row.at),
         *incidents,
         *_detail_lines(row, row.time_zone),
@@ -100,7 +104,7 @@ def _plain(text: str) -> str:
 def _pending_lines(rows: list[Service], at: float) -> list[Text]:
     """Return a line for each service that is down and has not paged yet, is no longer probed, or has just recovered."""
     countdowns = ((row.name, page_countdown(row)) for row in rows if not row.is_unprobed)
-    lines = [f"{'DOWN':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
+    lines = [f"{'WAIT':<7}{name}: {_plain(text)}" for name, text in countdowns if text]
     if unprobed := [row.name for row in rows if row.is_unprobed]:
         lines.insert(0, f"{'STALE':<7}Nobody probes {locations.few(unprobed)} now; the state is the last one seen")
     lines += [f"{'BACK':<7}{row.name}: {wording.recovered(row.recovered_at, at)}" for row in rows if row.recovered_at]
@@ -108,7 +112,7 @@ def _pending_lines(rows: list[Service], at: float) -> list[Text]:
 
 
 def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
-    """Yield who owns a service, its job, its counters if it has checks too, its paging rule and its latest blips."""
+    """Yield who owns a service, its job, its paging rule and its latest blips."""
     about = {
         "Title": service.title != service.name and service.title,
         "Owner": service.owner,
@@ -117,9 +121,6 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
     yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
     if service.job:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
-    for source, counters in service.requests_by_source.items():
-        failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
-        yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
     if rule := page_rule(service):
         yield Text(_plain(rule))
         yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
@@ -148,6 +149,18 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
     yield _line(f"Objective: {row.objective * 100:.10g} % allows {allowed} down; {verdict}.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
+
+
+def _source_lines(service: ServiceDetail) -> Iterator[Text]:
+    """Yield the uptime by checks, servers and clients. An older alarm engine sends only the counts of requests."""
+    for card in sources.cards(service):
+        yield Text(_plain(f"{card.name.capitalize():<8}{card.uptime:>10}  {', '.join(card.facts)}"))
+        if card.warning:
+            yield _line(f"{'':<9}{card.warning}", "yellow")
+    if not service.sources:
+        for source, counters in service.requests_by_source.items():
+            failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
+            yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
 
 
 def _line(text: str, style: str = "") -> Text:
