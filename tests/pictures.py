@@ -47,7 +47,7 @@ def draw_demo(file: Path) -> None:
     async def draw() -> None:
         await asyncio.sleep(45)  # so that the graph has a healthy start
         demo_visitor.press("tenant")
-        async with browser(viewport={"width": 1440, "height": 860}) as page:
+        async with browser(viewport={"width": 1440, "height": 915}) as page:
             await page.goto(demo_visitor.CONSOLE)
             await expect(page.locator(".sent.failing")).to_be_visible()
             await asyncio.sleep(20)  # until the figures and the graph have caught up

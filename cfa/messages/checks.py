@@ -45,7 +45,11 @@ def describe_checks(situation: Situation) -> Description:
         lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
         services=tuple(names),
         rows=tuple(rows) if len(parts) > 1 else (),
-        facts=(*responses, *_traffic_facts(situation.inventory, failing), *(_healthy_facts(situation, first) if len(parts) == 1 else ())),
+        facts=(
+            *responses,
+            *_traffic_facts(situation.inventory, failing),
+            *(_healthy_facts(situation, first) if len(parts) == 1 else ()),
+        ),
         steps=tuple(_steps(situation, failing)),
     )
 

@@ -37,6 +37,13 @@ def test_a_balancer_that_drops_a_fifth_is_one_page_that_says_who_sees_it():
     assert story.downtime() == pytest.approx(12, abs=0.2)
 
 
+def test_a_page_from_the_checks_alone_names_them():
+    story = started()
+    story.run(40, down("api"))
+    (page,) = map(story.text, story.to())
+    assert "Seen by: checks" in page
+
+
 def test_one_tenant_is_named_and_costs_its_share():
     story = started()
     story.play(100, failing(1, part="elm"))
