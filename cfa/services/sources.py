@@ -19,7 +19,7 @@ _IN_LEDGER: dict[TrafficSource, tuple[int, ...]] = {"servers": (SERVERS,), "clie
 
 
 class Source(NamedTuple):
-    """What one source has seen of a service. It does not count for uptime if ``uptime_from`` leaves it out."""
+    """A service's timeline by one source. It does not count for uptime if ``uptime_from`` leaves it out."""
 
     name: EvidenceSource
     timeline: Timeline

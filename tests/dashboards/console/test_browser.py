@@ -55,7 +55,10 @@ async def test_every_page_is_accessible_and_fits_a_phone() -> None:
 
 
 class EverybodyIsAViewer(Extension):
+    """Stands in for a sign-in."""
+
     def guest(self, _request, /) -> Guest:
+        """Return a viewer."""
         return Guest(User("bob", "viewer"), None)
 
 

@@ -35,6 +35,9 @@ SCREENS = {
     "link.html": ["/signin/expired"],
     "problem.html": ["/services/none"],
 }
+ERROR_PAGES = 3
+still_browser = partial(browser, java_script_enabled=False)
+"""Without its scripts, a page does not update itself while it is measured."""
 
 
 async def faults_of(page: Page) -> list[str]:
@@ -56,7 +59,7 @@ def test_every_screen_is_listed() -> None:
 
 async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
     found = []
-    async with console(sample_traffic.few_services()) as running, browser(expected_errors=3) as page:  # the last three
+    async with console(sample_traffic.few_services()) as running, still_browser(expected_errors=ERROR_PAGES) as page:
         for paths in SCREENS.values():
             for path in paths:
                 await page.goto(running.url + path)
@@ -69,7 +72,7 @@ async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
 async def test_the_screens_fit_beside_the_demos_panel(tmp_path: Path) -> None:
     found = []
     panel = partial(DrillPanel, with_shop(Config(cfa={"data_dir": tmp_path})))
-    async with console(sample_traffic.few_services(), panel) as running, browser() as page:
+    async with console(sample_traffic.few_services(), panel) as running, still_browser() as page:
         for path in ("/", INCIDENT):
             await page.goto(running.url + path)
             found += await faults_of(page)

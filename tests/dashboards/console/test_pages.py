@@ -52,7 +52,9 @@ async def test_the_bundled_store_shows_its_zones_tables_and_a_drill() -> None:
     for entry in (entry for entry in entries if entry.received_at < world.START + 30):
         evaluator.step(entry)
     (home,) = await pages(answers_of(evaluator), "/", show_drills=True)
-    assert not missing(home, "Zone × endpoint", "dualstack", "Tables", "canary 100 %", "fivenines drill run")
+    assert not missing(
+        home, "Zone × endpoint", "dualstack", "Tables", "canary objective 99.99 % 100 %", "fivenines drill run"
+    )
     assert (home.count('class="tile ok"'), "Loading" in home) == (12, False)
 
     for entry in (entry for entry in entries if entry.received_at >= world.START + 30):

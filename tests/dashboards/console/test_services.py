@@ -70,7 +70,7 @@ def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
 def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     """The line stops where nothing was measured, and an incident of no length still shows."""
     incidents = [
-        IncidentSpan(start=0, end=0, severity="ticket"),
+        IncidentSpan(start=25, end=25, severity="ticket"),
         IncidentSpan(start=80),
         IncidentSpan(start=-9, end=-1),
     ]
@@ -78,7 +78,7 @@ def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     assert graph.lines == {"availability": "M0.0,0H25.0M50.0,0H75.0V75H100.0"}
     assert graph.bands == [
         graphs.Band("unknown", 25, 25),
-        graphs.Band("warn", 0, 0.8),
+        graphs.Band("warn", 24.6, 0.8),
         graphs.Band("failing", 75, 25),
     ]
     assert graph.limit == 1
