@@ -33,7 +33,7 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
         "tenant": Drill(
             label="One customer's requests fail",
             seen_by="Checks miss it. Servers and clients see it.",
-            during=f"Every request of the tenant {BROKEN_TENANT} fails, yet every check passes. It is mended",
+            during=f"Every request of the tenant {BROKEN_TENANT} fails, yet every check passes. It is fixed",
             after=f"The tenant {BROKEN_TENANT} is served again. An uptime checker would have seen nothing.",
             seconds=COUNTED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.TENANT),
@@ -41,7 +41,7 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
         "balancer": Drill(
             label="The balancer drops requests",
             seen_by="Checks and servers miss it. Only clients see it.",
-            during=f"One request in {DROPPED_ONE_IN} never reaches the server, which the checks call directly. It is mended",
+            during=f"One request in {DROPPED_ONE_IN} never reaches the server, which the checks call directly. It is fixed",
             after="The balancer works again. Neither the checks nor the server saw a failure.",
             seconds=COUNTED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.BALANCER),

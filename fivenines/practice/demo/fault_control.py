@@ -105,10 +105,10 @@ class FaultControl:
         """Cause a fault of the shop, and end it after ``lasts`` seconds; raise :class:`FaultRefused`."""
         if earlier := self._timers.get(fault):
             earlier.cancel()
-        self._timers[fault] = asyncio.create_task(self._mend_shop(fault, lasts))  # also if the response is lost
+        self._timers[fault] = asyncio.create_task(self._repair_shop(fault, lasts))  # also if the response is lost
         await self._call_shop("PUT", fault)
 
-    async def _mend_shop(self, fault: ShopFault, after_seconds: float) -> None:
+    async def _repair_shop(self, fault: ShopFault, after_seconds: float) -> None:
         await asyncio.sleep(after_seconds)
         with contextlib.suppress(FaultRefused):  # a shop that is down starts without faults
             await self._call_shop("DELETE", fault)

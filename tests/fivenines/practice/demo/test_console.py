@@ -77,7 +77,7 @@ async def test_one_drill_runs_at_a_time(tmp_path):
 
 
 @pytest.mark.parametrize("fault", ShopFault)
-async def test_the_stack_mends_the_shop_by_itself(tmp_path, fault):
+async def test_the_stack_repairs_the_shop_by_itself(tmp_path, fault):
     calls, shop = asyncio.Queue(), web.Application()
 
     async def record(request):
