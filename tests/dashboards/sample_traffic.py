@@ -44,7 +44,7 @@ def tenants(now: float) -> dict[str, Any]:
     parts = [about | figures | {"part": name} for name in TENANTS]
     listed = {"computed_at": now, "counts": {"missed": 3}, "summary": "3 of 140 tenants missed", "total": 140}
     outage = {"kind": "outage", "began_at": now - 9_000, "ended_at": now - 1_483, "downtime_seconds": 7_517}
-    return {"parts": about | listed | {"parts": parts}, "part": parts[-1] | {"outages": [outage]}}
+    return {"parts": about | listed | {"parts": parts}, "part": parts[-1] | {"counted_at": now, "outages": [outage]}}
 
 
 def store() -> dict[str, Any]:
