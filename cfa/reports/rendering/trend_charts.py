@@ -21,7 +21,7 @@ def heat(bad: int, max_bad: int) -> float:
 
 def weeks_chart(trend: ServiceTrend) -> str:
     """Return a chart with a bar for each week, which hangs down from 100 %, and a line at the objective."""
-    left, top, bottom = 62, 8, _HEIGHT - 20
+    left, top, bottom = 80, 8, _HEIGHT - 20
     allowed = 1 - trend.objective
     scale = max(1.25 * allowed, 1e-9, *(1 - week.headline for week in trend.weeks if week.headline is not None))
     step, line = (_WIDTH - left) / max(len(trend.weeks), 4), top + (bottom - top) * allowed / scale
