@@ -176,3 +176,10 @@ def test_a_known_sample_has_the_same_value_whatever_follows_it(end):
     for value, after in ((1, ""), (3, end), (7, end), (8, "")):
         ledger.read(f'shop_requests_total{{code="200",route="a}} 5"}} {value}{after}\n')
     assert ledger.counts == {"shop/a} 5": {"success": 7}}
+
+
+def test_the_route_requests_is_not_taken_for_an_undivided_service():
+    ledger = Ledger()
+    for value in (1, 2):
+        ledger.read(page({("/requests", 200): value}))
+    assert list(ledger.counts) == ["shop//requests"]
