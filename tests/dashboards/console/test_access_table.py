@@ -16,7 +16,7 @@ customers  GET       /status /status/ /status/summary.json /status/feed.atom /st
 customers  GET       /status/badges/{name}/state.svg /status/badges/{name}/availability.svg
 readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/incidents/{id}
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
-readers    GET       /reports/this-week
+readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
@@ -36,6 +36,7 @@ readers    GET       /v1/openapi.json
 readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fire-drills /v1/mitigations
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
 readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /v1/report/outages /v1/report/this-week
+readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 signed-in  GET       /v1/session
 holder     POST      /v1/acknowledge
 invited    POST      /v1/sign-in
