@@ -26,7 +26,7 @@ from cfa.config.policy import CUSTOMER_VOTES, EPISODE_GAP_SECONDS
 from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.describe import AlertContext, details_of
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.detectors.counters.older_releases import InheritedIncidents, StoredInheritance
 from cfa.detectors.counters.policy import TICK_SECONDS
@@ -35,6 +35,7 @@ from cfa.detectors.counters.table_index import VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import with_details
 from cfa.incidents.triage import Triage
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
@@ -217,9 +218,17 @@ class RequestFailureDetector:
         for tracker in self._trackers.values():
             events += tracker.evaluate(tick, self.counter_set)
             watched.update(row for alert in tracker.open for row in alert.rows.tolist())
+        self._refresh_muted_incidents()
         keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
         self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
         return events
+
+    def _refresh_muted_incidents(self) -> None:
+        """Keep the figures of muted incidents current. Each may page at any tick, because it has just got worse."""
+        for alert in self.alerts.open:
+            if alert.incident is not None and self._triage.view(alert.incident).muted_by:
+                details = details_of(alert, self.counter_set, self._alert_context(alert))
+                alert.incident = with_details(alert.incident, details)
 
     def _alert_context(self, alert: CounterAlert) -> AlertContext:
         """Return which hosts report the alert, and whether retries or a single reporter limit it to a ticket."""

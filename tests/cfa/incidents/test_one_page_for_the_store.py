@@ -89,6 +89,12 @@ def test_a_fault_that_only_one_source_counts_pages_beside_the_other_sources_mute
     assert story.play(115) == [VERSION, ORDERS]
 
 
+def test_the_page_of_a_table_that_was_explained_has_current_figures():
+    story = paged_for_version(bad_table("orders", start=80))
+    assert story.play(95) == [VERSION, ORDERS]
+    assert story.pages()[1].incident.evidence.share > 0.1
+
+
 def test_a_table_that_outlasts_the_version_pages():
     writes_of_orders = Fault(
         lambda request: (request.table, request.operation) == ("orders", "write"), 0.04, 70, FOREVER
