@@ -7,7 +7,6 @@ the program calls the counter.
 """
 
 import re
-import sys
 from collections import defaultdict
 from collections.abc import Iterable
 from functools import lru_cache
@@ -117,8 +116,7 @@ class PageReader:
             labels = canonical_labels(sample[2] or "")
             if self._matchers and name in self._counted_names and not match_all(self._matchers, labels_of(labels)):
                 labels = _UNSELECTED
-            # A service's replicas have the same heads, and share these strings.
-            self._heads[sys.intern(head)] = (sys.intern(name), sys.intern(labels))
+            self._heads[head] = (name, labels)
         return self._heads[head]
 
 
@@ -127,6 +125,7 @@ def list_counters(text: str) -> list[str]:
     return re.findall(r"^# TYPE (\S+) (?:counter|histogram|summary)\b", text, re.MULTILINE)
 
 
+@lru_cache(maxsize=2 * SAMPLES_MAX)  # a service's replicas have the same label sets
 def canonical_labels(labels: str) -> str:
     """Normalise a label set, sorted and without spaces: ``{code="200",route="/"}``."""
     return "{" + ",".join([f'{name}="{value}"' for name, value in sorted(_LABEL.findall(labels))]) + "}"

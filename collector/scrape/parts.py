@@ -5,7 +5,6 @@ part in its ``table`` column as ``service/part``. For example, with ``part: rout
 with the label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
 """
 
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -22,7 +21,7 @@ from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
 @dataclass(frozen=True, slots=True)
 class Meaning:
-    """What one sample counts. ``version`` is the value of its ``version_label``, if it has one."""
+    """The part and the outcome of a sample. ``version`` is the value of its ``version_label``, if it has one."""
 
     part: str
     is_beyond_limit: bool
@@ -73,7 +72,7 @@ class ServiceComponents:
         part = self._part(labels)
         is_admitted = part == OTHER or self._admit(part)
         return Meaning(
-            part=sys.intern(part) if is_admitted else OTHER,
+            part=part if is_admitted else OTHER,
             is_beyond_limit=not is_admitted,
             outcome=self._outcome(labels),
             version=labels.get(self._config.version_label or "", ""),
