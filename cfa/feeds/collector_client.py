@@ -15,9 +15,9 @@ import msgspec
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind

@@ -7,9 +7,9 @@ import asyncio
 from collections.abc import Sequence
 from typing import Protocol
 
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals, merge_totals
 
 

@@ -2,7 +2,7 @@
 
 An *exclusion* takes a time span out of the availability statistics; an *undoing* is a record that cancels one.
 ``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
-they were before later corrections. ``parts`` is a :data:`fivenines_core.wire.part_detail.PartDetail`.
+they were before later corrections. ``parts`` is a :data:`fivenines_core.model.part_detail.PartDetail`.
 
 * ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&parts][&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of

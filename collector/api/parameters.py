@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from math import isfinite
 
 from collector.ledger import rollup
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import KINDS
 
 FEED_LIMIT = 500

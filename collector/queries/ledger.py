@@ -42,6 +42,7 @@ from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
 from collector.queries.part_rollups import PartRollups, has_parts
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
@@ -49,7 +50,6 @@ from fivenines_core.wire.counts import counts_of, latency_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Observation, Vantage
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 

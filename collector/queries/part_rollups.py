@@ -18,8 +18,8 @@ from collector.ledger.columns import Table
 from collector.ledger.file import read_ledger_name
 from collector.queries.part_series import START, PartSeries, dated, summed_over_time
 from collector.queries.rollup_file import Revision, RollupFile
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import UNSPLIT

@@ -1,6 +1,6 @@
 """Reduce the counts of services' parts to the detail that a query needs (pure).
 
-See :mod:`fivenines_core.wire.part_detail`. The work is done on tables by series id (:mod:`collector.ledger.columns`).
+See :mod:`fivenines_core.model.part_detail`. The work is done on tables by series id (:mod:`collector.ledger.columns`).
 A sum of several series has the id of the first of them. That of a service's small parts has this id negated.
 """
 
@@ -10,10 +10,10 @@ import numpy as np
 from msgspec.structs import replace
 
 from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table, regroup, sum_tables
+from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
 from fivenines_core.model.subject import is_check, part_of, service_of
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Vantage
-from fivenines_core.wire.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import OTHER

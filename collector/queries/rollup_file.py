@@ -16,7 +16,7 @@ import numpy as np
 from collector.ledger.columns import Table
 from collector.ledger.file import is_damage
 from fivenines_core.io.read_only_database import connect_read_only
-from fivenines_core.wire.part_detail import PartDetail
+from fivenines_core.model.part_detail import PartDetail
 
 FILE_NAME = "part-rollups.db"
 _SCHEMA = """

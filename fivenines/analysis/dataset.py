@@ -10,12 +10,12 @@ from typing import Any, TypeVar
 
 import pandas as pd
 
+from cfa.parts.book import PartUptime, divided_services, part_uptimes
+from cfa.parts.reading import read_part_counts
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
-from cfa.services.parts.book import PartUptime, divided_services, part_uptimes
-from cfa.services.parts.reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.services.scattered import MAX_UNREAD_SECONDS
 from cfa.statistics.spans import Span

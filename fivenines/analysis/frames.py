@@ -13,8 +13,8 @@ from cfa.reports.model.report import source_name
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.subject import service_of_key
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DIMENSIONS = ("service", "check", "location", "table")

@@ -4,10 +4,10 @@ from itertools import pairwise
 
 import pandas as pd
 
+from cfa.parts.book import PartUptime
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook
-from cfa.services.parts.book import PartUptime
 from cfa.statistics.spans import Span
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 

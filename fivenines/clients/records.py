@@ -34,10 +34,10 @@ from fivenines.clients.running import running_in
 from fivenines.config import Config
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals
 
 INCIDENTS_FILE = "cfa.sqlite"

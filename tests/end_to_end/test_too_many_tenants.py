@@ -1,14 +1,15 @@
 """A service with more tenants than ``parts_max`` says so, and the engine's metrics have no series for any tenant."""
 
 import asyncio
+import itertools
 import json
 import signal
 
 import aiohttp
 import pytest
+from aiohttp import web
 
-from benchmarks.tenant_pages import COUNTER, Replica, serving
-from tests.cfa.shell_world import eventually
+from tests.cfa.shell_world import eventually, serving
 from tests.dashboards.console.page_support import text_of
 from tests.end_to_end.conftest import start
 from tests.ports import free_port
@@ -16,6 +17,19 @@ from tests.ports import free_port
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="traffic")]
 
 REMEDY = "Raise services.api.counters.parts_max."
+
+
+def with_300_tenants() -> web.Application:
+    counts = itertools.count(1)
+
+    async def metrics(_: web.Request) -> web.Response:
+        count = next(counts)
+        lines = [f'requests_total{{code="200",tenant="tenant-{number}"}} {count}\n' for number in range(300)]
+        return web.Response(text="".join(lines))
+
+    app = web.Application()
+    app.router.add_get("/metrics", metrics)
+    return app
 
 
 async def test_the_console_and_status_name_the_setting_to_raise(tmp_path):
@@ -29,8 +43,14 @@ async def test_the_console_and_status_name_the_setting_to_raise(tmp_path):
         page = text_of(await get("console", "/services/api"))
         return REMEDY in page and "of 250 tenants" in page
 
-    with serving(Replica(300, seed=1)) as address:
-        counters = {"scrape": address, "total": COUNTER, "bad": 'code=~"5.."', "part": "tenant", "parts_max": 250}
+    async with serving(with_300_tenants()) as url:
+        counters = {
+            "scrape": f"{url}/metrics",
+            "total": "requests_total",
+            "bad": 'code=~"5.."',
+            "part": "tenant",
+            "parts_max": 250,
+        }
         config = {"services": {"api": {"counters": counters}}} | {name: {"port": port} for name, port in ports.items()}
         (tmp_path / "fivenines.yaml").write_text(json.dumps(config), encoding="utf-8")
         fivenines = await asyncio.to_thread(start, tmp_path)

@@ -19,11 +19,11 @@ from numpy.typing import NDArray
 
 from cfa.reports.figures.interval_counts import Mask, ScopeCounts
 from cfa.reports.model.report import source_name
+from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
-from fivenines_core.wire.part_detail import small_parts_of
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 ScopeKey = tuple[str, str, str, str]

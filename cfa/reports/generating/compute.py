@@ -37,9 +37,9 @@ from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400

@@ -1,20 +1,20 @@
 """Add the parts of services, such as their tenants, to a report (shell).
 
 The rest of the report reads the ledger with the small parts of large services added up
-(:mod:`fivenines_core.wire.part_detail`).
+(:mod:`fivenines_core.model.part_detail`).
 """
 
 from dataclasses import replace
 
+from cfa.parts.book import divided_services, part_uptimes
+from cfa.parts.reading import read_part_counts
 from cfa.reports.figures.summary import ReportBins, TimeBins
 from cfa.reports.model.report import Report
 from cfa.services.book import UptimeBook
 from cfa.services.ledgers import LedgerSource
-from cfa.services.parts.book import divided_services, part_uptimes
-from cfa.services.parts.reading import read_part_counts
 from cfa.services.reading import chunk_seconds, split
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.part_detail import small_parts_of
+from fivenines_core.model.part_detail import small_parts_of
 
 
 async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:

@@ -10,10 +10,10 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.ledgers import LedgerSource
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.subject import owner_of, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.part_detail import PartDetail
 from fivenines_core.wire.totals import Totals, merge_totals
 
 

@@ -8,12 +8,12 @@ them in five-minute intervals.
 from dataclasses import dataclass, field
 from typing import Literal
 
+from cfa.parts.book import PartUptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
-from cfa.services.parts.book import PartUptime
 from cfa.services.uptime import DowntimeRow, Uptime
 
 View = Literal["sla", "requests", "customer"]

@@ -2,8 +2,8 @@
 
 from collections.abc import Collection, Iterator
 
+from cfa.parts.summary import summary_of
 from cfa.reports.model.report import Report
-from cfa.services.parts.summary import summary_of
 
 MAX_SERVICES = 3
 

@@ -9,6 +9,7 @@ from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
 from typing import Any
 
+from cfa.parts.book import PartUptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import (
     AvailabilityFigure,
@@ -23,7 +24,6 @@ from cfa.reports.model.report import (
     TotalLine,
 )
 from cfa.reports.model.trend_model import WeekTrend
-from cfa.services.parts.book import PartUptime
 
 TABLES: dict[str, tuple[str, type]] = {
     "totals": ("totals", TotalLine),

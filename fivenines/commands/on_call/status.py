@@ -20,6 +20,7 @@ from fivenines.commands.display.views import render_status
 from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
 from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
@@ -53,9 +54,7 @@ def status(
     """
     if team and (service or detail):
         fail("fivenines status: --team shows an overview; leave out SERVICE and --detail.")
-    service, _, part = (service or "").partition("/")
-    if part and not service:
-        fail(f"fivenines status: name the service too, as in shop/{part}.")
+    service, part = _service_and_part(service or "")
     client, regions_screen = _connect(config, cfa)
     build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, team=team)
     if regions_screen and not (service or detail or team or cfa):
@@ -82,6 +81,11 @@ def status(
         fail(f"fivenines status: {error}")
     except KeyboardInterrupt:
         raise typer.Exit from None
+
+
+def _service_and_part(name: str) -> tuple[str, str]:
+    service = service_of(name)
+    return (service, part_of(name)) if service else (name, "")
 
 
 def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:

@@ -5,9 +5,9 @@ import pytest
 from cfa.detectors.traffic import part_downtime
 from cfa.detectors.traffic.failure import PartFailure
 from cfa.detectors.traffic.tally import Tally
+from cfa.parts.book import PartBook
+from cfa.parts.counts import PartCounts
 from cfa.services.book import UptimeBook, UptimeRecord
-from cfa.services.parts.book import PartBook
-from cfa.services.parts.counts import PartCounts
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import PER_SECOND, TrafficStory, failing
 from tests.cfa.world import START

@@ -11,10 +11,10 @@ from math import inf
 from msgspec import structs
 
 from cfa.incidents.silence import matches
+from cfa.parts.counts import PartCounts, PartRequests
+from cfa.parts.outages import TrafficOutages
 from cfa.services.book import UptimeBook
 from cfa.services.estimate import TRAFFIC_SOURCES
-from cfa.services.parts.counts import PartCounts, PartRequests
-from cfa.services.parts.outages import TrafficOutages
 from cfa.services.planned import PlannedWork
 from cfa.services.scattered import MAX_UNREAD_SECONDS
 from cfa.services.uptime import Timeline, Uptime

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 
 from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.traffic.downtime import SAME_FAULT_FACTOR
+from cfa.parts.counts import PartRequests
 from cfa.services.estimate import MIN_REQUESTS, TRAFFIC_SOURCES, SourceCounts
 from cfa.services.interval_shares import columns_between
-from cfa.services.parts.counts import PartRequests
 from cfa.services.scattered import LATE_SECONDS
 from cfa.statistics.spans import Stretch, seconds_between, worst_of
 from fivenines_core.model.formatting import failed_percent

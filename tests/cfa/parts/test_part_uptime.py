@@ -3,10 +3,10 @@
 import pytest
 
 from cfa.detectors.checks.record import WatchedTime
+from cfa.parts.book import PartBook, worst_first
+from cfa.parts.reading import read_part_counts
+from cfa.parts.summary import summary_of
 from cfa.services.book import UptimeBook, UptimeRecord
-from cfa.services.parts.book import PartBook, worst_first
-from cfa.services.parts.reading import read_part_counts
-from cfa.services.parts.summary import summary_of
 from cfa.services.planned import PlannedWork
 from cfa.services.reading import read_shares
 from cfa.statistics.spans import Stretch
