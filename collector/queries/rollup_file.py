@@ -26,7 +26,7 @@ CREATE TABLE IF NOT EXISTS rollups (detail TEXT, hour INTEGER, body BLOB NOT NUL
 
 
 class Revision(NamedTuple):
-    """What an hour's counts were made from. ``sealed_at`` is None once they are only in the Parquet history."""
+    """The sealed versions of an hour's intervals. ``sealed_at`` is None once they are only in the Parquet history."""
 
     contents: str
     sealed_at: float | None
