@@ -43,7 +43,7 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     for at, page in enumerate(pages):
         reported = server.read(page, at)
         reported.commit()
-    return {one.series.software_version: sum(one.counts.values()) for one in reported.readings}
+    return {one.series.software_version: sum(one.total().counts.values()) for one in reported.by_part}
 
 
 def test_counters_take_the_version_from_build_info_or_from_their_own_label() -> None:

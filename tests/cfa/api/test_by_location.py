@@ -119,7 +119,7 @@ async def test_every_surface_shows_the_same_figures(tmp_path, monkeypatch):
     assert [
         (r.location, r.n, r.bad, r.ratio, r.p50_ms, r.p99_ms) for r in report.locations if r.scope == "shop"
     ] == expected
-    assert "az2 90.0000 % 150 ms 199 ms 10 of 100 az3 no data az1 100 % 15 ms 20 ms 0 of 100" in screens[0]
+    assert "az2 90.00 % 150 ms 199 ms 10 of 100 az3 no data az1 100 % 15 ms 20 ms 0 of 100" in screens[0]
     assert "az2 90.00 % 10 of 100 150 ms 199 ms az3 no data az1 100 % 0 of 100 15 ms 20 ms" in pages[0]
     assert all("Not probed from az2 and az3." in text for text in (screens[1], pages[1]))
     assert "az1 100 % 15 ms 20 ms 0 of 200" in screens[2]
