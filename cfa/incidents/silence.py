@@ -220,6 +220,8 @@ def validate_mute(mute: Mute, at: float) -> str | None:
     if "partition" in mute.scope and "table" not in mute.scope:
         return "a partition is named together with its table: table=orders, partition=3"
     if mute.kind == "maintenance" and not set(mute.scope) & set(MAINTAINED_KEYS):
+        if service := service_of(mute.scope.get("table", "")):
+            return f"for work on one tenant or route, name its service too: service={service}"
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
     if mute.kind == "silence" and (mute.public_message or mute.exclude):
         return "a silence is neither announced nor excluded; use a maintenance window for public_message or exclude"

@@ -15,7 +15,7 @@ from cfa.messages.description import (
     went_down_at,
 )
 from cfa.messages.message import Fact, ServiceRow
-from cfa.messages.traffic import first_step, traffic_facts, who_sees_it
+from cfa.messages.traffic import first_step, outstanding_parts, traffic_facts, who_sees_it
 from fivenines_core.model.formatting import duration, join_names, percent
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
@@ -198,6 +198,8 @@ def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin
                 text += f" at the {join_names(part.traffic_sources)}"
             elif with_origin:
                 text += _origin(situation.inventory, part)
+            if part.traffic and (worst := outstanding_parts(part.traffic)):
+                text += f" ({worst})"
             if began_apart:
                 text += f", since {situation.time(began)}"
         elif part.has_recovered and part.until:

@@ -11,6 +11,7 @@ import numpy as np
 
 from cfa.services.counting import good_and_bad
 from cfa.services.estimate import TRAFFIC_SOURCES, SourceCounts, failed_shares
+from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -100,7 +101,8 @@ class PartCounts:
         service = self._renames.name(service_of(key.table or "") or "")
         part = part_of(key.table or "")
         source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
-        if service not in self.services or part == UNSPLIT or source is None or key.recused or key.at_node:
+        is_a_sum = part == UNSPLIT or key.table == small_parts_of(key.table or "")
+        if service not in self.services or is_a_sum or source is None or key.recused or key.at_node:
             return _UNUSED
         lines = self._lines[service][part]
         if source not in lines:

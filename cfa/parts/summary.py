@@ -25,21 +25,23 @@ def summary_of(lines: Sequence[PartUptime]) -> str:
     label = common_label(line.label for line in lines)
     of_all = f"of {counts.total():,} {label if counts.total() == 1 else plural_label(label)}"
     missed = [line for line in lines if line.uptime_verdict == "missed"]
-    worst = [line for line in missed if line.part != OTHER][:MAX_NAMED]
-    if worst:
-        named = ", ".join(f"{line.part} {percent(line.uptime or 0.0)}" for line in worst)
-        more = counts["missed"] - len(worst)
-        return f"{counts['missed']:,} {of_all} missed: {named}" + (f" and {more:,} more" if more else "")
+    if counts["missed"]:
+        return f"{counts['missed']:,} {of_all} missed: {_worst_of(missed)}"
     if missed:
         return f"0 {of_all} missed, but the requests under “{OTHER}” did"
     if counts["met"]:
         return f"{counts['met']:,} {of_all} met the objective"
-    text = f"0 {of_all} missed in the time that was watched"
     # In a short time, even a tenant that was wholly down may not have spent the budget of the period.
-    lowest = lines[0]
-    if lowest.uptime is not None and lowest.uptime < lowest.objective:
-        return f"{text}, but {lowest.part} is at {percent(lowest.uptime)}"
-    return text
+    below = [line for line in lines if line.part != OTHER and line.uptime is not None and line.uptime < line.objective]
+    text = f"{len(below):,} {of_all} below the objective so far"
+    return f"{text}: {_worst_of(below)}" if below else text
+
+
+def _worst_of(lines: Sequence[PartUptime]) -> str:
+    figures = [f"{line.part} {percent(line.uptime or 0.0)}" for line in lines if line.part != OTHER]
+    named = ", ".join(figures[:MAX_NAMED])
+    more = len(figures) - MAX_NAMED
+    return f"{named} and {more:,} more" if more > 0 else named
 
 
 def overflow_warning(service: str, label: str, sources: Sequence[TrafficSource]) -> str:

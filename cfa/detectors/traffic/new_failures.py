@@ -50,7 +50,7 @@ def open_worst_failures(
             part.open_failure(limits, now)
             open_count += 1
         else:
-            part.wait(now)
+            part.wait(limits.allowed, now)
 
 
 def _stands_out(part: Tally, whole: Tally) -> bool:

@@ -73,11 +73,30 @@ class PartTraffic(msgspec.Struct, array_like=True):
         self.failed_at = now
         self.failure.judge(limits.wait_seconds, limits.allowed)
 
-    def wait(self, now: float) -> None:
-        """Leave the failure that the test has proved to the whole, until there is room to follow it."""
+    def wait(self, allowed: float, now: float) -> None:
+        """Leave the failure that the test has proved to the whole, until there is room to follow it.
+
+        The history keeps what is needed to date and charge it then: the time before it, its older ticks as one sum, and
+        its latest ticks.
+        """
+        first = self._first_failing_tick(allowed)
+        failing = self.history[first:]
+        older = failing[:-WAITING_TALLIES]
+        if older:
+            failing = [total(older), *failing[-WAITING_TALLIES:]]
+        self.history = [total(self.history[:first]), *failing]
         self.is_waiting = True
         self.failed_at = now
-        del self.history[:-WAITING_TALLIES]
+
+    def stop_waiting(self) -> None:
+        """Forget a waiting part's evidence. Its outage has paged, and a stray failure must not bring that back."""
+        if self.is_waiting:
+            self.is_waiting = False
+            self.test = SequentialTest()
+            self.history = []
+
+    def _first_failing_tick(self, allowed: float) -> int:
+        return 1 if self.is_waiting else _first_tick(self.history, allowed)
 
     def end_failure(self) -> None:
         """Forget the failure and its evidence, so that only later requests can show another."""
@@ -90,11 +109,7 @@ class PartTraffic(msgspec.Struct, array_like=True):
         self.failure = None
 
     def _add_successes(self, tick: Tally, allowed: float) -> None:
-        if self.is_waiting:
-            # The evidence is about an outage that has paged. A stray failure must not bring that back.
-            self.is_waiting = False
-            self.test = SequentialTest()
-            self.history = []
+        self.stop_waiting()
         self.test.add_successes(tick.good)
         if self.history and not self.history[-1].bad:
             self.history[-1] += tick
@@ -105,7 +120,7 @@ class PartTraffic(msgspec.Struct, array_like=True):
             del self.history[:-1]
 
     def _new_failure(self, allowed: float, now: float) -> PartFailure:
-        first = _first_tick(self.history, allowed)
+        first = self._first_failing_tick(allowed)
         follows_closely = now - self.failed_at <= ADD_UP_SECONDS
         before = total(self.history[:first])
         failure = PartFailure(

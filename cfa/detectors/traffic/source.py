@@ -91,12 +91,15 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Judge the counts that have arrived."""
         if WHOLE in self.parts:
             self._judge_parts(limits, now)
+        has_failures = bool(self.failures)
         for name, part in list(self.parts.items()):
+            if not has_failures:
+                part.stop_waiting()
             if part.failure is None and now - part.requested_at > FORGET_SECONDS:
                 del self.parts[name]
         self.hosts.forget_silent(now)
-        self.places.tick(self.failing.first_failure_at if self.failures else None, now)
-        if self.failures:
+        self.places.tick(self.failing.first_failure_at if has_failures else None, now)
+        if has_failures:
             self.places.follow_hosts(in_service=self.hosts.reported_at)
         else:
             self.places.failing_hosts = []

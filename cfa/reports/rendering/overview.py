@@ -12,7 +12,7 @@ from cfa.reports.rendering.part_lines import missed_parts_lines
 
 MAX_EXPLAINED, MAX_ROWS, MAX_NAMES, MAX_PHRASES = 3, 4, 8, 3
 """What fits a phone's screen: the services with rows, their rows together, and the items of a line."""
-MAX_CHARS = 80
+MAX_CHARS = 100
 """A cause or a note is cut to this length."""
 
 

@@ -25,6 +25,8 @@ from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
+PARTS_WAIT_SECONDS = 3.0
+
 ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
 """Given the width, returns a screen and whether an incident is open."""
 
@@ -147,7 +149,13 @@ def _part_json(client: AlarmEngineClient, service: str, part: str) -> tuple[dict
 
 def _parts(client: AlarmEngineClient, service: str) -> Parts | None:
     with contextlib.suppress(RequestRejected):  # an older alarm engine
-        return client.parts(service)
+        parts = client.parts(service)
+        # The first figures of a small service are worth a short wait. Thousands of parts take longer.
+        deadline = time.monotonic() + PARTS_WAIT_SECONDS
+        while parts.is_being_computed and time.monotonic() < deadline:
+            time.sleep(0.2)
+            parts = client.parts(service)
+        return parts
     return None
 
 

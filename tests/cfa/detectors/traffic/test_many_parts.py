@@ -7,7 +7,7 @@ from cfa.detectors.counters.request_failures import MAX_SUBJECTS
 from cfa.detectors.traffic import new_failures
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
-from tests.cfa.detectors.traffic.story import ROLES, TrafficStory
+from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory
 from tests.cfa.world import START
 
 
@@ -125,3 +125,38 @@ def test_a_service_says_that_parts_overflow_until_the_limit_is_raised(story):
     story.has_overflowed = False
     story.serve(130)
     assert overflowing() == []
+
+
+def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
+    story.serve(120, 1.0, last=0.8)
+    assert "t99" not in story.servers.failures
+    story.serve(60, last=1.0)
+    story.serve(60)
+    outages = story.evaluator.checks.recorder.outages["api"].values()
+    charged = [sum(stretch.seconds for stretch in outage.parts["t99"]) for outage in outages]
+    assert charged == [pytest.approx(0.8 * 120 + 60, rel=0.07)] * 2
+
+
+def test_a_tenant_that_gave_up_while_it_had_no_room_does_not_page_with_its_next_failure(story):
+    story.serve(60, 1.0, last=0.7)
+    gone = story.tenants.pop()
+    story.serve(60)
+    story.tenants.append(gone)
+    story.serve(10, last=0.5)
+    story.serve(20)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
+def test_a_page_about_other_does_not_call_it_a_tenant_and_names_the_limit(story):
+    story.tenants[-1] = "other"
+    story.serve(60, last=1.0)
+    text = story.text(story.sent[0])
+    assert "fail for the tenants counted as “other”" in text
+    assert "parts_max" in text
+
+
+def test_a_page_for_several_services_names_the_worst_tenants_of_each():
+    story = TrafficStory({"api": ALL_THREE | {"needs": "billing"}, "billing": ALL_THREE})
+    story.play(30)
+    story.play(60, lambda stream: float(stream.service == "billing" or stream.part != "acme"))
+    assert "(birch 100 %, elm 100 %)" in story.text(story.sent[-1])
