@@ -13,6 +13,7 @@ from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label
 from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
+from fivenines_core.wire.traffic import TrafficSource
 
 MAX_OUTAGES = 100
 MAX_SUGGESTIONS = 5
@@ -47,6 +48,10 @@ class PartsApi:
             self._live[service] = LiveParts(self._uptime, service)
         return common_label(inventory.services[service].part_labels.values()), self._live[service]
 
+    def _overflowing(self, service: str) -> list[TrafficSource]:
+        traffic = self._engine.evaluator.traffic
+        return traffic.overflowing_sources(service, self._engine.now()) if traffic else []
+
     async def _list_parts(self, request: web.Request) -> web.Response:
         service = request.match_info["name"]
         page = parse_page(request)
@@ -58,8 +63,7 @@ class PartsApi:
         lines = ranking.lines if ranking else []
         found = _search(lines, request.query.get("q", ""))
         now = self._engine.now()
-        traffic = self._engine.evaluator.traffic
-        overflowing = traffic.overflowing_sources(service, now) if traffic else []
+        overflowing = self._overflowing(service)
         body = Parts(
             at=now,
             service=service,
@@ -89,6 +93,9 @@ class PartsApi:
         known = book.parts()
         part = typed if typed in known else part_name(typed)  # a route may be typed with its slash
         if part not in known:
+            if overflowing := self._overflowing(service):
+                warning = overflow_warning(service, label, overflowing)
+                raise web.HTTPNotFound(text=f"{service} does not count the {label} {typed} by name. {warning}")
             text = f"{service} has had no requests of the {label} {typed} in 30 days{_suggestions(ranking, part)}"
             raise web.HTTPNotFound(text=text)
         return json_response(_with_outages(book, part, ranking.at, self._engine.config.inventory.time_zone))

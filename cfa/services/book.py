@@ -55,7 +55,9 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         recorder = evaluator.checks.recorder
         runs = {name: job.state.tally for name, job in evaluator.jobs.jobs.items()}
         record = cls(since=since, watched=recorder.watched, outages=recorder.outages, windows=windows, job_runs=runs)
-        return record.with_outages(evaluator.checks.open_outages())
+        # As scattered failures, those of an outage that has yet to page would show in the minutes before it began.
+        of_traffic = evaluator.traffic.pending_outages() if evaluator.traffic else []
+        return record.with_outages([*evaluator.checks.open_outages(), *of_traffic])
 
     def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
         """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""

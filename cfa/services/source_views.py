@@ -21,6 +21,7 @@ UNREADABLE_SECONDS = 30.0
 def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
     """Return each source's figures of the last 30 days."""
     unreadable = _unreadable_sources(evaluator, service, book.at)
+    pending = _pending_sources(evaluator, service)
     end = ceil(book.at)
     figures = []
     for source in sources_of(book, service):
@@ -34,6 +35,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
                 counts_for_uptime=source.counts_for_uptime,
                 watched_until=max((until for _, until in source.timeline.watched), default=None),
                 unreadable_since=unreadable.get(source.name),
+                pending_since=pending.get(source.name),
                 part_label="" if source.name == "checks" else part_labels.get(source.name, ""),
             )
         )
@@ -49,6 +51,11 @@ def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: r
         steps = zip(starts, uptime_by_step(source.timeline, starts), strict=True)
         lines[source.name] = [step.uptime if start < read_until else None for start, step in steps]
     return lines
+
+
+def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:
+    outages = evaluator.traffic.pending_outages() if evaluator.traffic else []
+    return {outage.source: outage.started_at for outage in outages if outage.service == service}
 
 
 def _unreadable_sources(evaluator: Evaluator, service: str, now: float) -> dict[str, float]:

@@ -42,7 +42,7 @@ def facts(job: JobStatus, now: float, zone: str) -> dict[str, str]:
         "Last run took": took,
         "Running since": _time(job.started_at, now, zone),
         "Next ping due": _time(job.next_due_at, now, zone),
-        "Pages at": _time(job.pages_at, now, zone),
+        "Page if missing": _time(job.pages_at, now, zone),
     }
     return {label: text for label, text in rows.items() if text}
 

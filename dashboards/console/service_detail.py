@@ -85,6 +85,8 @@ def caveats_of_all(services: Iterable[ServiceDetail]) -> list[str]:
 
 
 def _recent_failures(service: ServiceDetail) -> str:
+    if of_requests := sources.pending(service):
+        return of_requests
     if service.checks:
         failing = {each.location for check in service.checks for each in check.results if each.state == "failing"}
         return f"The latest probe from {few(sorted(failing))} failed" if failing else ""
@@ -178,7 +180,7 @@ def explain_shortfall(
 
     ``figures`` cover the time that ``span`` names. ``incidents`` is the number of its incidents, if that is known.
     """
-    if service.state != "ok" or not service.is_below_objective:
+    if service.state != "ok" or not service.is_below_objective or sources.pending(service):
         return ""
     failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
     if service.has_uptime:

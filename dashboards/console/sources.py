@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from fivenines_core.model.formatting import WHAT_IT_SEES
+from fivenines_core.model.formatting import WHAT_IT_SEES, join_names
 from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
 from fivenines_core.wire.api_status import WindowCounts
 
@@ -13,7 +13,7 @@ SILENT_SECONDS = 600.0
 
 @dataclass(frozen=True, slots=True)
 class SourceCard:
-    """One source as people read it. ``warning`` is empty while its results arrive."""
+    """One source as people read it. ``warning`` says that it is silent, or has just begun to fail."""
 
     name: str
     sees: str
@@ -47,6 +47,12 @@ def unreadable(service: ServiceDetail) -> list[str]:
     ]
 
 
+def pending(service: ServiceDetail) -> str:
+    """Say where requests have just begun to fail; empty if nowhere."""
+    names = [source.name for source in service.sources if source.pending_since is not None]
+    return f"Requests have begun to fail at the {join_names(names)}; an alert follows if that lasts" if names else ""
+
+
 def _facts(service: ServiceDetail, source: SourceFigures) -> list[str]:
     facts = []
     if source.downtime_seconds is not None:
@@ -67,6 +73,8 @@ def _failed(counts: WindowCounts | ServiceDetail, noun: str) -> str:
 def _warning(service: ServiceDetail, source: SourceFigures) -> str:
     if source.unreadable_since is not None:
         return f"Unreadable {_since(service, source.unreadable_since)}"
+    if source.pending_since is not None:
+        return f"Failing {_since(service, source.pending_since)}"
     if source.watched_until is not None and service.at - source.watched_until > SILENT_SECONDS:
         return f"No results {_since(service, source.watched_until)}"
     return ""

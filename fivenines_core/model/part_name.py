@@ -9,9 +9,10 @@ from fivenines_core.wire.traffic import UNSPLIT
 @lru_cache(maxsize=16_384)
 def part_name(value: str) -> str:
     """Return the name for a value of the ``part`` label. A path loses its tokens and its first slash."""
-    if not value.startswith("/"):
-        return value
-    path = without_secrets(value, anywhere=True) if path_tokens(value) else value
-    name = path.removeprefix("/")
-    # Without their slash, these routes would be taken for the whole service, and have no alert or uptime of their own.
-    return path if name in ("", UNSPLIT) else name
+    if value.startswith("/") and path_tokens(value):
+        value = without_secrets(value, anywhere=True)
+    name = value.removeprefix("/")
+    # Without a slash, this part would be taken for the whole service, and have no alert or uptime of its own.
+    if name == UNSPLIT:
+        return f"/{name}"
+    return name or value

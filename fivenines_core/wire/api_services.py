@@ -224,6 +224,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
 
     ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
     to within five minutes. ``unreadable_since`` is null unless none of its targets can be scraped.
+    ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
     ``part_label`` is its ``part`` setting, such as ``tenant``.
     """
 
@@ -233,6 +234,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     counts_for_uptime: bool = True
     watched_until: float | None = None
     unreadable_since: float | None = None
+    pending_since: float | None = None
     part_label: str = ""
 
 

@@ -172,7 +172,10 @@ class SegmentedWindows:
 
     def restore(self, now: int, slots: list[Slots], parts_made: int, rows: int) -> None:
         """Restore saved slots and recompute their sums."""
-        self.reserve(rows)
+        # A merged column is as long as the arrays were, which had room for more rows than there are.
+        all_parts = (part for segment_slots in slots for parts in segment_slots.values() for part in parts)
+        lengths = [len(column.narrow) for part in all_parts for column in part.columns if column is not None]
+        self.reserve(max([rows, *lengths]))
         self.now, self.parts_made = now, parts_made
         for i, segment_slots in enumerate(slots):
             for slot, parts in segment_slots.items():

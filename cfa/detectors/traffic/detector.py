@@ -12,6 +12,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.detectors.checks.detector import CheckDetector
+from cfa.detectors.checks.record import RecordedOutage
 from cfa.detectors.checks.traffic_report import WHOLE, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.older_releases import without_paged_failures
@@ -83,6 +84,10 @@ class TrafficDetector:
         """Return the sources of a service that have of late counted parts as ``other``, because of ``parts_max``."""
         traffic = self._state.services.get(service, ServiceTraffic())
         return [name for name, source in traffic.sources.items() if now - source.overflowed_at < OVERFLOW_SECONDS]
+
+    def pending_outages(self) -> list[RecordedOutage]:
+        """Return the failures of all services that go on, but are not on record yet."""
+        return [outage for traffic in self._state.services.values() for outage in traffic.pending_outages()]
 
     def _record_scrape(self, target: TargetState, at: float) -> None:
         service = owner_of(target.target)

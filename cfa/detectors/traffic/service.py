@@ -226,6 +226,15 @@ class ServiceTraffic(msgspec.Struct):
                 source.outage = None
         return records
 
+    def pending_outages(self) -> Iterator[RecordedOutage]:
+        """Yield what fails now, but has not lasted for long enough to be put on record."""
+        for name, source in self.sources.items():
+            outage = source.outage
+            if outage is None or outage.is_reported or name in self.stale:
+                continue
+            if any(failure.is_failing for failure in source.failures.values()):
+                yield self._recorded(outage, name, is_ongoing=True)
+
     def _recorded(self, outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool) -> RecordedOutage:
         share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
         return RecordedOutage(

@@ -10,7 +10,8 @@ MAX_SERVICES = 3
 
 def parts_line(report: Report, service: str) -> str:
     """Return a line such as ``1 of 140 tenants missed: elm 97.1 %``; empty if the service has no parts."""
-    return summary_of([line for line in report.parts if line.service == service])
+    summary = summary_of([line for line in report.parts if line.service == service])
+    return summary.replace(" %", "\N{NO-BREAK SPACE}%")
 
 
 def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[tuple[str, str]]:

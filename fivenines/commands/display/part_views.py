@@ -24,7 +24,7 @@ def parts_lines(parts: Parts | None) -> Iterator[Text]:
         yield _line(parts.warning, "yellow")
 
 
-def render_part(part: PartWithOutages) -> RenderableType:
+def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> RenderableType:
     """Render one part's figure, and the rows that add up to its downtime."""
     uptime = "no data" if part.uptime is None else percent(part.uptime)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
@@ -39,6 +39,8 @@ def render_part(part: PartWithOutages) -> RenderableType:
     if part.planned_downtime_seconds:
         lines.append(_line(f"Not counted: {duration(part.planned_downtime_seconds)} down during planned work."))
     lines.append(_line(f"Requests: {part_wording.requests(part)}."))
+    if overflow_warning:
+        lines.append(_line(overflow_warning, "yellow"))
     return Group(*lines)
 
 

@@ -136,7 +136,7 @@ def _json_body(client: AlarmEngineClient, service: str, team: str) -> tuple[dict
 
 def _render_part_screen(client: AlarmEngineClient, service: str, part: str, _width: int) -> tuple[RenderableType, bool]:
     body, is_failing = _part_json(client, service, part)
-    return render_part(msgspec.convert(body, PartWithOutages)), is_failing
+    return render_part(msgspec.convert(body, PartWithOutages), client.parts(service).warning), is_failing
 
 
 def _part_json(client: AlarmEngineClient, service: str, part: str) -> tuple[dict[str, Any], bool]:

@@ -9,7 +9,7 @@ from cfa.services.source_views import source_figures
 from cfa.services.sources import sources_of
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa import world
-from tests.cfa.detectors.traffic.story import TrafficStory
+from tests.cfa.detectors.traffic.story import TrafficStory, failing
 from tests.cfa.services.board_support import board_of
 from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
@@ -80,3 +80,16 @@ def test_an_unreadable_source_is_named_with_its_time_until_it_is_read_again(read
     story.unreadable.clear()
     story.play(2)
     assert unreadable() == {}
+
+
+def test_a_failure_shows_from_its_start_before_it_pages_and_is_not_recorded_if_it_ends():
+    story = TrafficStory()
+    story.play(60)
+    story.play(15, failing(0.5, source="clients"))
+    book = board_of(story.evaluator).book
+    figures = source_figures(story.evaluator, book, "api")
+    assert [each.pending_since for each in figures] == [None, None, world.START + 60]
+    assert book.timeline("api").stretches(world.START, book.at) == [(world.START + 60, world.START + 70, 0.5)]
+    story.play(60)
+    assert not story.sent
+    assert not board_of(story.evaluator).book.record.outages

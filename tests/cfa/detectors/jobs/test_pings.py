@@ -208,7 +208,7 @@ async def test_a_job_is_shown_with_its_pings_instead_of_an_availability(site):
     text = terminal.export_text()
     assert "All healthy" in text
     assert "last ping 0 s ago, next due in" in text
-    assert "Pages at: 25 Nov 17:00:00 UTC" in text
+    assert "Page if missing: 25 Nov 17:00:00 UTC" in text
 
 
 async def test_a_confirmed_ping_survives_kill_9_and_nobody_is_paged_twice(site):

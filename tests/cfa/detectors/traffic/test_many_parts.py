@@ -160,3 +160,26 @@ def test_a_page_for_several_services_names_the_worst_tenants_of_each():
     story.play(30)
     story.play(60, lambda stream: float(stream.service == "billing" or stream.part != "acme"))
     assert "(birch 100 %, elm 100 %)" in story.text(story.sent[-1])
+
+
+def test_a_restart_keeps_the_counts_of_tenants_that_came_one_after_another():
+    story = ManyTenants(400)
+    story.serve(10)
+    story.tenants.append("newcomer")
+    story.serve(400)  # until the oldest counts have been merged
+
+    def requests():
+        counts = story.evaluator.require_counters().counter_set.tables
+        return [each.tolist() for each in counts.rings.window(1, slice(counts.rows))]
+
+    before = requests()
+    story.restart()
+    assert requests() == before
+
+
+def test_a_restart_during_an_outage_of_all_sends_no_second_page(story):
+    story.serve(60, 1.0)
+    story.restart()
+    story.serve(60, 1.0)
+    story.serve(60)
+    assert story.pages_and_all_clears() == ["trigger", "resolve"]
