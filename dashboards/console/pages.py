@@ -29,6 +29,9 @@ RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 HOME_TABLES = 24
 SERVICE_PARTS = 40
 WORST_PARTS = 6
+MANY_PARTS = 1_000
+MANY_PARTS_WAIT_SECONDS = 0.3
+"""The first graphs of a service with so many parts take seconds, so they come with the page's next update."""
 SEARCH_WAIT_SECONDS = 0.05
 """A search shows its rows at once, and their graphs with the next update."""
 LAST_DAY, DAYS = HistoryQuery("1d"), HistoryQuery("90d")
@@ -100,10 +103,12 @@ class OperatorPages:
     async def _fleet(self, *, is_reachable: bool) -> Fleet | None:
         return await self._read_optional("/v1/locations", Fleet) if is_reachable else None
 
-    async def _by_location(self, service: str = "", span: str = "1d") -> ByLocation | None:
-        return await self._read_optional(
-            f"/v1/by-location?{urlencode({'service': service, 'range': span})}", ByLocation
-        )
+    async def _by_location(self, service: str = "", span: str = "1d", wait: float | None = None) -> ByLocation | None:
+        path = f"/v1/by-location?{urlencode({'service': service, 'range': span})}"
+        try:
+            return await asyncio.wait_for(self._read_optional(path, ByLocation), wait)
+        except TimeoutError:
+            return None
 
     async def _locations(self, _request: web.Request) -> View:
         fleet, figures = await asyncio.gather(self._read("/v1/locations", Fleet), self._by_location())
@@ -121,11 +126,12 @@ class OperatorPages:
         name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
         service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", ServiceDetail)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
+        wait = MANY_PARTS_WAIT_SECONDS if service.parts_omitted > MANY_PARTS else None
         past, series, days, figures, parts = await asyncio.gather(
             self._read(f"/v1/incidents?{past_query}", Incidents),
-            self._histories.get([name], HistoryQuery(span, by_location=True)),
-            self._histories.get([name], DAYS),
-            self._by_location(name, span),
+            self._histories.get([name], HistoryQuery(span, by_location=True), wait),
+            self._histories.get([name], DAYS, wait),
+            self._by_location(name, span, wait),
             self._worst_parts(service),
         )
         graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
