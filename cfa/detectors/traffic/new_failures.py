@@ -14,6 +14,8 @@ from cfa.detectors.traffic.tally import Tally, total
 
 MAX_FAILURES = 256
 """The limit on a source's open failures. As many again are kept free for parts that stand out."""
+MIN_STILL_FAILING = 4
+"""There is always room while fewer of the open failures go on. Otherwise their end would be a false all-clear."""
 DOWN_SHARE = 0.5
 DOWN_FACTOR = 1.5
 MUCH_WORSE_FACTOR = 10
@@ -37,18 +39,24 @@ def proven_to_fail(suspects: Sequence[PartTraffic], limits: Limits) -> list[Part
 
 
 def open_worst_failures(
-    proven: Sequence[PartTraffic], open_count: int, whole: Tally, limits: Limits, now: float
+    proven: Sequence[PartTraffic], followed: Sequence[PartTraffic], whole: Tally, limits: Limits, now: float
 ) -> None:
-    """Open a failure for as many parts as there is room for, the worst first. ``whole`` is the tick of all parts."""
+    """Open a failure for as many parts as there is room for, the worst first.
+
+    The ``followed`` parts have one already, and ``whole`` is the tick of all parts together.
+    """
+    open_count = len(followed)
+    failing_count = sum(part.failed_at == now for part in followed)
     latest = [(total(part.history[-WAITING_TALLIES:]), part) for part in proven]
     latest.sort(key=lambda pair: (pair[0].share, pair[0].bad), reverse=True)
     for tally, part in latest:
         # The latest tick must stand out too. In the tick in which an outage ends, the earlier ones of all parts do.
         stands_out = _stands_out(tally, whole) and _stands_out(part.history[-1], whole)
         limit = 2 * MAX_FAILURES if stands_out else MAX_FAILURES
-        if open_count < limit:
+        if open_count < limit or failing_count < MIN_STILL_FAILING:
             part.open_failure(limits, now)
             open_count += 1
+            failing_count += 1
         else:
             part.wait(limits.allowed, now)
 

@@ -112,7 +112,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         if any(part is whole for part in proven):
             whole.open_failure(limits, now)
         if others := [part for part in proven if part is not whole]:
-            open_worst_failures(others, len(self.failures), arrived, limits, now)
+            followed = [part for part in self.parts.values() if part.failure]
+            open_worst_failures(others, followed, arrived, limits, now)
 
     # --- Ends ---
 

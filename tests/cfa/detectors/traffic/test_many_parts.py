@@ -20,8 +20,8 @@ class ManyTenants(TrafficStory):
         self.has_overflowed = False
         self._random = np.random.default_rng(seed)
 
-    def serve(self, seconds: int, share: float = 0.0, last: float | None = None) -> None:
-        """Let ``share`` of all requests fail, and ``last`` of the last tenant's."""
+    def serve(self, seconds: int, share: float | list[float] = 0.0, last: float | None = None) -> None:
+        """Let ``share`` of all requests fail, or of each tenant's, and ``last`` of the last tenant's."""
         shares = np.full(len(self.tenants), share)
         if last is not None:
             shares[-1] = last
@@ -183,3 +183,14 @@ def test_a_restart_during_an_outage_of_all_sends_no_second_page(story):
     story.serve(60, 1.0)
     story.serve(60)
     assert story.pages_and_all_clears() == ["trigger", "resolve"]
+
+
+def test_there_is_no_all_clear_when_the_tenants_that_took_all_the_room_recover():
+    story = ManyTenants(1000)
+    one_shard = [1.0] * 600 + [0.0] * 400
+    story.serve(20)
+    story.serve(60, one_shard)
+    story.serve(30, one_shard, last=1.0)
+    assert "t999" not in story.servers.failures
+    story.serve(60, last=1.0)
+    assert "resolve" not in story.kinds()
