@@ -37,6 +37,7 @@ MAY_BE_ABSENT = {
 }
 """Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 ACROSS_REGIONS = "canary-fleet: Freshness across regions"
+OF_REAL_TRAFFIC = {f"service: {title}" for title in ("Checks", "Servers", "Clients", "Uptime by source")}
 OF_LOCATIONS = {
     f"canary-fleet: Locations{rest}"
     for rest in (" reporting", " with a problem", " silent", ", worst first", " over time")
@@ -89,7 +90,8 @@ async def test_the_generated_files_fill_every_panel_that_applies_to_three_servic
         async with generated_prometheus(up(tmp_path), tmp_path / "boards") as url:
             shop.status = 500
             await until(url, lambda now: now.values("up"), [1, 1, 1])
-            await until(url, empty_panels, {ACROSS_REGIONS, "service: Burn rate"}, "shop")  # both are for stores
+            of_stores = {ACROSS_REGIONS, "service: Burn rate"}
+            await until(url, empty_panels, of_stores | OF_REAL_TRAFFIC, "shop")
 
 
 @pytest.mark.proof(part="stack")
@@ -104,7 +106,8 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
         assert fault.returncode == 0, fault.stderr
         try:
             await until(url, lambda now: now.shown("service", "State"), [q.FAILING])
-            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS})
+            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS} | OF_REAL_TRAFFIC)
+            await until(url, lambda now: set(now.without_data(began)) & OF_REAL_TRAFFIC, set(), "demo-shop")
             of_the_shop = {"services: OK", "services: Services, worst first", "services: State over time"}
             assert Reader(url, time.time()).green() <= of_the_shop  # it retries, and stays healthy
             await until(url, lambda now: now.shown("store", "Versions running"), [2])

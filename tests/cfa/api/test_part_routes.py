@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 import aiohttp
 import pytest
+from jsonschema import Draft202012Validator
 from typer.testing import CliRunner
 
 from cfa.reports.generating.collectors import open_collectors
@@ -69,6 +70,19 @@ async def test_the_api_lists_the_worst_first_with_search_and_pages(config):
         assert (await get(config, "/v1/services/mail/parts"))[1]["label"] == ""
         for path, code in {"none/parts": 404, "mail/part?part=small": 404, "shop/part": 400}.items():
             assert (await get(config, f"/v1/services/{path}"))[0] == code
+
+
+async def test_a_tenants_response_conforms_to_the_description(config):
+    async with engine(config):
+        await listed(config)
+        _, description = await get(config, "/v1/openapi.json")
+        _, body = await get(config, "/v1/services/shop/part?part=t7")
+    for schema in description["components"]["schemas"].values():
+        schema["additionalProperties"] = False
+    content = description["paths"]["/v1/services/{name}/part"]["get"]["responses"]["200"]["content"]
+    Draft202012Validator(content["application/json"]["schema"] | {"components": description["components"]}).validate(
+        body
+    )
 
 
 async def test_status_shows_a_tenant_and_never_calls_a_misspelt_one_healthy(config):

@@ -73,6 +73,7 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
         description = await (await client.get("/v1/openapi.json")).json()
         for schema in description["components"]["schemas"].values():
             schema["additionalProperties"] = False
+        del description["paths"]["/v1/services/{name}/part"]  # it needs a ledger, which test_part_routes.py has
         for path, operations in description["paths"].items():
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})

@@ -102,7 +102,7 @@ async def test_two_regions_and_a_witness_serve_global_tables(tmp_path, monkeypat
         regions=REGIONS, witness="north", routers_per_zone=1, nodes_per_zone=1, endpoints=("standard",), timing=STEADY,
         tables=[{"name": "carts", "global": "eventual"}, {"name": "stock", "global": "strong"}], signatures="parse",
         data_dir=tmp_path / "data", certificates_dir=tmp_path / "certificates", loopback="single",
-        **{name: 22_351 + number for number, name in enumerate(ports)},
+        **{name: 11_351 + number for number, name in enumerate(ports)},  # below those of free_port
     )  # fmt: skip
     regions = [config.in_region(name) for name in REGIONS]
     zones = [(its, zone, asyncio.Event()) for its in regions for zone in build(its, single=True).zones]
