@@ -37,6 +37,10 @@ teams: {}
 notify: []
 # A weekly or monthly report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
+# A status page for each customer (docs/guide/customers.md), e.g. {acme-7f3k: {title: Status for Acme, services: [api/acme]}}.
+status_pages: {}
+# The address at which customers reach the status pages. With a mail server, it lets them subscribe.
+status_url: null
 # Scheduled backups (docs/reference/backup.md), e.g. {to: /var/backups/fivenines, every: 24h, keep: 14}.
 backup: null
 

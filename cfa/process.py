@@ -7,6 +7,7 @@ features (:mod:`cfa.features`) run beside it as background tasks.
 import asyncio
 import logging
 import math
+import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -207,8 +208,18 @@ async def build(
             )
 
         uptime = _open_uptime(engine, store, stack)
-        api = Api(engine, store, metrics, registry, delivery=delivery, failed_tasks=background.view, uptime=uptime)
-        app = _build_application(config, engine, api)
+        ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
+        api = Api(
+            engine,
+            store,
+            metrics,
+            registry,
+            delivery=delivery,
+            failed_tasks=background.view,
+            uptime=uptime,
+            ledger_tls=ledger_tls,
+        )
+        app = _build_application(engine, api, ledger_tls)
         features = Features(
             engine, store, uptime, registry, api.services.catalogue.store, ports.clock, permit, ports.call_hook
         )
@@ -258,9 +269,8 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
     return registry
 
 
-def _build_application(config: CfaConfig, engine: Engine, api: Api) -> web.Application:
+def _build_application(engine: Engine, api: Api, ledger_tls: ssl.SSLContext | None) -> web.Application:
     app = api.application()
-    ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
     history = HistoryApi(engine, api.services, ledger_tls)
     api.add_ledger_routes(app, ledger_tls)
     app.router.add_get("/v1/history", history.get)

@@ -1,6 +1,7 @@
 """HTTP endpoints that post, list and end the status page's notices, which live in the journal of actions (shell)."""
 
 import secrets
+from collections.abc import Sequence
 
 from aiohttp import web
 
@@ -8,6 +9,8 @@ from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.service_routes import ServicesApi
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import StatusPage, is_part, parts_on
 from fivenines_core.wire.api_requests import NoticeBody
 from fivenines_core.wire.notice import Notice
 
@@ -17,8 +20,10 @@ MAX_NOTICES = 20
 class NoticeApi:
     """Handlers for ``/v1/notices``."""
 
-    def __init__(self, operators: OperatorApi, services: ServicesApi) -> None:
-        self._operators, self._services = operators, services
+    def __init__(self, operators: OperatorApi, services: ServicesApi, pages: Sequence[StatusPage]) -> None:
+        self._operators = operators
+        self._services = services
+        self._parts = parts_on(pages)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the routes to ``router``."""
@@ -39,11 +44,15 @@ class NoticeApi:
 
     async def _post(self, request: web.Request) -> web.Response:
         body = await parse_body(request, NoticeBody)
-        if unknown := set(body.services) - set((await self._services.board()).names):
+        services = tuple(dict.fromkeys(map(counted_form, body.services)))
+        unknown = set(services) - self._parts - set((await self._services.board()).names)
+        if parts := sorted(filter(is_part, unknown)):
+            raise RequestRejected(422, "bad_value", f"no status page shows {parts[0]!r}; add it to status_pages")
+        if unknown:
             raise RequestRejected(422, "bad_value", f"there is no service {min(unknown)!r}; see: fivenines status")
         if len(await self._current()) >= MAX_NOTICES:
             raise RequestRejected(429, "too_many", f"{MAX_NOTICES} notices are posted; end some first")
-        name, services = f"n-{secrets.token_hex(4)}", tuple(dict.fromkeys(body.services))
+        name = f"n-{secrets.token_hex(4)}"
         await self._operators.submit(
             OperatorAction(kind="notice", by=body.by, subject=name, text=body.text.strip(), services=services)
         )

@@ -1,4 +1,4 @@
-"""HTTP endpoints for operators: acknowledge, annotate, publish or resolve incidents, and manage mutes (shell).
+"""HTTP endpoints for operators: acknowledge, annotate or resolve incidents, and manage mutes (shell).
 
 A mute is a silence or a maintenance window. Each request becomes an action that the engine's loop applies and stores
 before the response is sent. See ``docs/reference/api.md``.
@@ -15,6 +15,7 @@ from aiohttp import web
 from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
+from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute, MuteKind
 from cfa.incidents.team_mutes import with_needs, with_teams
 from cfa.messages.message import MessageContext
@@ -47,7 +48,7 @@ class OperatorApi:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the operator routes to ``router``."""
-        for kind in ("acknowledge", "note", "publish", "retract", "resolve"):
+        for kind in ("acknowledge", "note", "retract", "resolve"):
             router.add_post(f"/v1/incidents/{{id}}/{kind}", self._act_on_incident)
         for kind in ("silences", "maintenance"):
             router.add_get(f"/v1/{kind}", self._list_mutes)
@@ -69,19 +70,21 @@ class OperatorApi:
         self._recent_actions.append(now)
 
     async def _act_on_incident(self, request: web.Request) -> web.Response:
-        """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/publish``, ``…/retract`` and ``…/resolve``."""
+        """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/retract`` and ``…/resolve``."""
         body = await parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
         name = request.match_info["id"]
         await self.submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=body.services))
         return json_response(await self.incident_json(name) or {})
 
+    async def find_incident(self, incident_id: str) -> Incident | None:
+        """Return one incident in its current state, or None."""
+        live = next((each for each in self._engine.evaluator.incidents() if each.id == incident_id), None)
+        return live or await self._store.run(self._store.incident, incident_id)
+
     async def incident_json(self, incident_id: str) -> dict[str, Any] | None:
         """Return one incident in its current state, with its ``message``; None if there is no such incident."""
-        live = next(
-            (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
-        )
-        incident = live or await self._store.run(self._store.incident, incident_id)
+        incident = await self.find_incident(incident_id)
         if incident is None:
             return None
         config = self._engine.config

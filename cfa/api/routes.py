@@ -26,6 +26,7 @@ from cfa.api.operators import OperatorApi
 from cfa.api.parameters import parse_timestamp
 from cfa.api.part_routes import PartsApi
 from cfa.api.pings import PingApi
+from cfa.api.publishing import PublishingApi
 from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
@@ -73,6 +74,7 @@ class Api:
         delivery: Callable[[], Delivery] = Delivery,
         failed_tasks: Callable[[], list[FailedTask]] = list,
         uptime: LiveUptime | None = None,
+        ledger_tls: ssl.SSLContext | None = None,
     ) -> None:
         """Create the API. ``delivery`` and ``failed_tasks`` return those sections of the status."""
         self._engine = engine
@@ -86,6 +88,8 @@ class Api:
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._with_health)
+        daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
+        self.status_pages = StatusPageApi(engine, store, self.services, daily_counts)
         self._by_location: ByLocationApi | None = None
         self._people = PeopleApi(engine, store, build_access(engine.config), self.operators.submit)
 
@@ -103,17 +107,17 @@ class Api:
         PartsApi(self._engine, self.services.uptime).add_routes(app)
         self._people.add_routes(app.router)
         self.operators.add_routes(app.router)
-        NoticeApi(self.operators, self.services).add_routes(app.router)
+        app.router.add_get("/v1/status-page", self.status_pages.get)
+        app.on_cleanup.append(lambda _: self.status_pages.close())
+        PublishingApi(self._engine, self.operators, self.services, self.status_pages).add_routes(app.router)
+        NoticeApi(self.operators, self.services, self._engine.config.status_pages).add_routes(app.router)
         PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)
         return app
 
     def add_ledger_routes(self, app: web.Application, ledger_tls: ssl.SSLContext | None) -> None:
-        """Add the routes of the status page and of the figures by location, which read from the collectors."""
-        counts = DailyCounts(self._engine.config, self.services.catalogue.store, ledger_tls)
-        app.router.add_get("/v1/status-page", StatusPageApi(self._engine, self._store, self.services, counts).get)
-        app.on_cleanup.append(lambda _: counts.close())
+        """Add the route of the figures by location, which reads from the collectors."""
         by_location = self._by_location = ByLocationApi(self._engine, self.services, ledger_tls)
         app.router.add_get("/v1/by-location", by_location.get)
         app.on_cleanup.append(lambda _: by_location.close())

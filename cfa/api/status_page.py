@@ -1,62 +1,116 @@
-"""Serve ``GET /v1/status-page``: everything that the public status page shows, and nothing else (shell)."""
+"""Serve ``GET /v1/status-page``: everything that one status page shows, and nothing else (shell)."""
 
 import asyncio
+import time
+from typing import NamedTuple
 
 from aiohttp import web
 
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.public.days import calendar_until
-from cfa.api.public.summary import SummaryBuilder, may_be_listed
+from cfa.api.public.situation import Situation, may_be_listed
+from cfa.api.public.summary import PageContent, names_on, page_content
 from cfa.api.service_routes import ServicesApi
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ANNOTATIONS
 from cfa.incidents.incident import Incident
+from cfa.parts.published import PublishedCounts
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.status_page import StatusPage, main_page, parts_on
 from fivenines_core.wire.service_points import MAX_SERVICES
+
+SHARED_SECONDS = 1.0
+"""The pages that are asked for within this time share one situation, unless an operator has acted."""
+
+
+class _Cached(NamedTuple):
+    situation: Situation
+    built_at: float
+    last_action: int
 
 
 class StatusPageApi:
-    """The route's handler. It reads the history of incidents once, and from then on only changes."""
+    """The content of all status pages. It reads the history of incidents once, and from then on only changes."""
 
     def __init__(self, engine: Engine, store: StateStore, services: ServicesApi, counts: DailyCounts) -> None:
-        self._engine, self._store, self._services, self._counts = engine, store, services, counts
+        self._engine = engine
+        self._store = store
+        self._services = services
+        self._counts = counts
+        self._pages = {page.name: page for page in engine.config.status_pages}
+        self._part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
         self._last_action = 0
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
+        self._cached: _Cached | None = None
         self._lock = asyncio.Lock()
 
+    async def close(self) -> None:
+        """Cancel the reads that are in progress."""
+        await self._counts.close()
+        await self._part_counts.close()
+
     async def get(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/status-page?service=NAME&service=…``."""
+        """Serve ``GET /v1/status-page?page=NAME``, or the main page with ``?service=NAME&service=…``."""
         names = request.query.getall("service", [])
         if len(names) > MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name at most {MAX_SERVICES} services")
-        await asyncio.shield(self._catch_up())  # the first read may take longer than the client waits
-        uptime = self._services.uptime
-        await uptime.refresh()
-        incidents = list(self._incidents.values())
-        builder = SummaryBuilder(self._engine.evaluator, self._services.catalogue, incidents, names, uptime.book())
-        counts = await self._counts.get(builder.rows, builder.calendar)
-        return json_response(builder.build(uptime.maintenance, counts))
+        page = self._pages.get(request.query["page"]) if "page" in request.query else main_page(names)
+        if page is None:
+            raise web.HTTPNotFound(text="there is no such status page; see GET /v1/status-pages")
+        content = await self.content(page)
+        return json_response(content.summary)
+
+    async def content(self, page: StatusPage) -> PageContent:
+        """Return what a page shows now."""
+        situation = await self.situation()
+        services = [name for name in names_on(page, situation) if name in situation.numbers]
+        counts = await self._counts.get(services, situation.calendar)
+        return page_content(page, situation, counts)
+
+    async def situation(self) -> Situation:
+        """Return what the pages have in common now."""
+        return await asyncio.shield(self._current_situation())  # the first read may take longer than a client waits
+
+    async def _current_situation(self) -> Situation:
+        async with self._lock:
+            last_action = self._engine.evaluator.triage.applied
+            cached = self._cached
+            if cached and cached.last_action == last_action and time.monotonic() - cached.built_at < SHARED_SECONDS:
+                return cached.situation
+            uptime = self._services.uptime
+            part_counts = await self._part_counts.get()
+            await uptime.refresh()
+            await self._catch_up()
+            situation = Situation(
+                self._engine.evaluator,
+                self._services.catalogue,
+                list(self._incidents.values()),
+                uptime.book(),
+                maintenance=uptime.maintenance,
+                part_counts=part_counts,
+            )
+            self._cached = _Cached(situation, time.monotonic(), last_action)
+            return situation
 
     async def _catch_up(self) -> None:
         """Read the incidents that may have changed since the last call, including old ones with a new update."""
-        async with self._lock:
-            now = self._engine.now()
-            oldest = calendar_until(now, self._engine.config.inventory.time_zone).midnights[0]
-            journal = await self._store.run(self._store.actions_after, self._last_action)
-            changed = {}
-            if self._read_at:
-                for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
-                    if (stored := await self._store.run(self._store.incident, name)) and may_be_listed(stored):
-                        changed[name] = stored
-            since = max(oldest, min(now, self._read_at) - KEEP_CLOSED_SECONDS)
-            changed |= {incident.id: incident for incident in await self._services.incidents(since, may_be_listed)}
-            self._incidents = {
-                name: incident
-                for name, incident in (self._incidents | changed).items()
-                if incident.closed_at is None or incident.closed_at >= oldest
-            }
-            self._last_action = journal[-1].number if journal else self._last_action
-            self._read_at = now
+        now = self._engine.now()
+        oldest = calendar_until(now, self._engine.config.inventory.time_zone).midnights[0]
+        journal = await self._store.run(self._store.actions_after, self._last_action)
+        changed = {}
+        if self._read_at:
+            for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
+                if (stored := await self._store.run(self._store.incident, name)) and may_be_listed(stored):
+                    changed[name] = stored
+        since = max(oldest, min(now, self._read_at) - KEEP_CLOSED_SECONDS)
+        changed |= {incident.id: incident for incident in await self._services.incidents(since, may_be_listed)}
+        self._incidents = {
+            name: incident
+            for name, incident in (self._incidents | changed).items()
+            if incident.closed_at is None or incident.closed_at >= oldest
+        }
+        self._last_action = journal[-1].number if journal else self._last_action
+        self._read_at = now

@@ -7,6 +7,7 @@ evaluates. Its ledger is its database of counts, from which reports are computed
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
+from urllib.parse import urlsplit
 
 from pydantic import Field, SkipValidation, ValidationInfo, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
@@ -37,6 +38,7 @@ from fivenines_core.model.settings import (
     TokenFile,
     Url,
 )
+from fivenines_core.model.status_page import StatusPage
 from fivenines_core.model.time_zones import TimeZone
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
@@ -259,6 +261,9 @@ class CfaConfig(Frozen):
     )
     inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
+    status_pages: SkipJsonSchema[tuple[StatusPage, ...]] = (StatusPage(),)
+    status_url: SkipJsonSchema[str | None] = None
+    """All status pages, the main one first, and their public address. Both are derived from the top-level settings."""
     removed: dict[str, float] = Field(
         {},
         description="Maps service=NAME or endpoint=NAME to the time at which that service or endpoint was removed "
@@ -326,6 +331,18 @@ class CfaConfig(Frozen):
     def listed_services(self) -> tuple[str, ...]:
         """The services that are listed even before their first result or ping."""
         return tuple(dict.fromkeys((*self.services, *self.jobs)))
+
+    @property
+    def has_customer_pages(self) -> bool:
+        """True if there are status pages besides the main one."""
+        return len(self.status_pages) > 1
+
+    def status_page_url(self, page: StatusPage) -> str:
+        """Return a page's address for customers. ``status_url`` may be written with or without its ``/status``."""
+        base = (self.status_url or self.console_url).rstrip("/")
+        if urlsplit(base).path.endswith("/status"):
+            base = base.removesuffix("/status")
+        return base + page.path
 
     @property
     def all_reports(self) -> tuple[ReportConfig, ...]:

@@ -8,13 +8,14 @@ action at the same point to produce the same events. Each action is therefore st
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal
 
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
-from fivenines_core.wire.incident import EventName
+from cfa.incidents.timeline import with_entry
+from fivenines_core.wire.incident import EventName, Severity, TimelineEntry
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
 ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice"]
@@ -50,7 +51,7 @@ class OperatorAction:
 
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
     ``text`` as a public update of an incident on the status page, and ``retract`` takes the latest update back. If
-    ``services`` is not empty, an acknowledgement or a notice applies only to those services.
+    ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
     """
 
     kind: ActionKind
@@ -59,6 +60,8 @@ class OperatorAction:
     text: str = ""
     mute: Mute | None = None
     services: tuple[ServiceName, ...] = ()
+    pages: tuple[str, ...] | None = None
+    """For a public update: the status pages that show it."""
     given_at: Timestamp | None = None
     """For an acknowledgement that is read from a pager: when it was given there."""
     worse_since: tuple[ServiceName, ...] = ()
@@ -103,7 +106,7 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "a name has no tabs or other control characters")
     if action.kind in ("note", "publish", "notice") and not action.text.strip():
         return ActionRejection("bad_value", "the text must not be empty")
-    if action.services and action.kind not in ("acknowledge", "notice"):
+    if action.services and action.kind not in ("acknowledge", "publish", "notice"):
         return ActionRejection("bad_value", f"only acknowledge takes services; {action.kind} is for the whole incident")
     if action.mute is None:
         return None
@@ -200,4 +203,22 @@ def apply_to_stored_incident(incident: Incident, recorded: RecordedAction) -> In
     action = recorded.action
     at = max([recorded.at, *(entry.at for entry in incident.timeline)])
     event, reason = _TIMELINE_ENTRIES[action.kind]
+    if action.kind in ANNOTATIONS:
+        timeline = with_entry(incident.timeline, annotation_entry(action, incident.severity, at))
+        return IncidentEvent(incident=replace(incident, timeline=tuple(timeline)), event=event, at=at, reason=reason)
     return append_event(incident, event, at, reason, by=action.by, note=action.text or None)
+
+
+def annotation_entry(action: OperatorAction, severity: Severity, at: float) -> TimelineEntry:
+    """Return the timeline entry for one of the :data:`ANNOTATIONS`."""
+    event, reason = ANNOTATIONS[action.kind]
+    return TimelineEntry(
+        at=at,
+        event=event,
+        severity=severity,
+        reason=reason,
+        by=action.by,
+        note=action.text or None,
+        services=action.services,
+        pages=action.pages,
+    )

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple, TypedDict
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.incidents.actions import ANNOTATIONS, OperatorAction
+from cfa.incidents.actions import ANNOTATIONS, OperatorAction, annotation_entry
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
@@ -191,8 +191,7 @@ class Triage:
             return []
         note = action.text or None
         if action.kind in ANNOTATIONS:  # an action that only adds to the timeline, such as a note
-            event, reason = ANNOTATIONS[action.kind]
-            return [triaged.record(event, at, reason, action.by, note)]
+            return [triaged.add_entry(annotation_entry(action, triaged.incident.severity, at))]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
             triaged.take_back_worsenings(action.worse_since)
             return [triaged.acknowledge(at, action.by, note, action.services, action.given_at)]

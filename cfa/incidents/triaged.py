@@ -153,8 +153,12 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             note=note,
             services=tuple(services),
         )
+        return self.add_entry(entry)
+
+    def add_entry(self, entry: TimelineEntry) -> IncidentEvent:
+        """Add a finished timeline entry, and return its event."""
         self.entries = with_entry(self.entries, entry)
-        return self.event(event, at, reason)
+        return self.event(entry.event, entry.at, entry.reason)
 
     def event(self, event: EventName, at: float, reason: str) -> IncidentEvent:
         """Return an event that carries the current view."""

@@ -12,9 +12,10 @@ from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mute, Mutes
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_reports import Reports
-from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody
+from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody, UpdateBody
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
+from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.incident import IncidentRecord, Severity
@@ -80,7 +81,33 @@ ROUTES = (
     Route("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),
     Route("GET /v1/status", "Show probes, availability and delivery", Status),
     Route("GET /v1/availability", "Show one kind of scope, such as `zone`", shapes.AvailabilityList, {"scope": str}),
-    Route("GET /v1/status-page", "Show up to 100 services' public status", public_status.Summary, {"service": Names}),
+    Route(
+        "GET /v1/status-page",
+        "Show a status page, or up to 100 services' public status",
+        public_status.Summary,
+        {"page": str, "service": Names},
+        errors=(404,),
+    ),
+    Route("GET /v1/status-pages", "List the status pages", PageList),
+    Route(
+        "GET /v1/status-pages/for-update",
+        "List the pages that would show an update",
+        UpdatePreview,
+        {"incident": str, "to": list[str]},
+        required="incident",
+        errors=(404, 422),
+    ),
+    Route(
+        "GET /v1/status-pages/for-notice", "List the pages that would show a notice", PageList, {"service": list[str]}
+    ),
+    Route(
+        "GET /v1/status-pages/for-maintenance",
+        "List the pages that announce a window",
+        PageList,
+        {"id": str},
+        required="id",
+        errors=(404,),
+    ),
     Route("GET /v1/tables", "List tables by used budget", AnyObject, {"order": str, "limit": Limit}),
     Route("GET /v1/tables/{name}", "Show a table", AnyObject),
     Route("GET /v1/gate", "Evaluate a deployment", GateResponse, _GATE, errors=(404,)),
@@ -91,7 +118,7 @@ ROUTES = (
     _incident_action("acknowledge", "Acknowledge an incident"),
     _incident_action("note", "Add a private note"),
     _incident_action("resolve", "Resolve an incident"),
-    _incident_action("publish", "Add a public update"),
+    Route("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
     _incident_action("retract", "Remove the newest update"),
     *_collection("/v1/silences", "silence", Mute, MuteBody),
     *_collection("/v1/maintenance", "maintenance window", Mute, MuteBody),

@@ -70,6 +70,10 @@ class PartBook:
         named = (part for part in self._of_traffic.naming if self._is_named(part))
         return {*self._counts.parts_of(self._settings.name), *named}
 
+    def has_requests(self, part: str) -> bool:
+        """Return whether a part is among the :meth:`parts`."""
+        return part in self._counts.parts_of(self._settings.name) or self._is_named(part)
+
     def _is_named(self, part: str) -> bool:
         outages = self._of_traffic.naming.get(part, ())
         return any(seconds_between(outage.parts[part], *self.period) for outage in outages)

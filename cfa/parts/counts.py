@@ -5,6 +5,7 @@ A *source* is a number, as in :mod:`cfa.services.estimate`. Healthy intervals ar
 
 from collections import defaultdict
 from collections.abc import Collection
+from copy import deepcopy
 from typing import NamedTuple
 
 import numpy as np
@@ -41,10 +42,14 @@ class PartRequests(NamedTuple):
 
 
 class PartCounts:
-    """The counts of the parts of some ``services``. Add chunks in order of time."""
+    """The counts of the parts of some ``services``. Add chunks in order of time.
 
-    def __init__(self, services: Collection[str], renames: Renames) -> None:
+    ``only`` limits them to some parts, which are named like ``api/acme``.
+    """
+
+    def __init__(self, services: Collection[str], renames: Renames, only: Collection[str] | None = None) -> None:
         self.services = services
+        self._only = only
         self._renames = renames
         self._lines: dict[str, dict[str, dict[int, int]]] = defaultdict(lambda: defaultdict(dict))
         """By service, part and source, the number of a *line*, which indexes ``_sums`` and ``_failing``."""
@@ -52,6 +57,19 @@ class PartCounts:
         self._sums = np.zeros((2, 0), np.int64)
         self._failing: list[bytearray] = []
         """The four numbers of each failing interval, packed. Thousands of small arrays would take far more memory."""
+
+    def copy(self) -> "PartCounts":
+        """Return a copy, to which further chunks can be added."""
+        copied = PartCounts(self.services, self._renames, self._only)
+        copied._lines = deepcopy(self._lines)
+        copied._line_of_key = dict(self._line_of_key)
+        copied._sums = self._sums.copy()
+        copied._failing = [line.copy() for line in self._failing]
+        return copied
+
+    def includes(self, name: str) -> bool:
+        """Return whether the counts of a part such as ``api/acme`` are kept."""
+        return self._only is None or name in self._only
 
     def parts_of(self, service: str) -> Collection[str]:
         """Return the parts that have any counts."""
@@ -103,6 +121,8 @@ class PartCounts:
         source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
         is_a_sum = part == UNSPLIT or key.table == small_parts_of(key.table or "")
         if service not in self.services or is_a_sum or source is None or key.recused or key.at_node:
+            return _UNUSED
+        if not self.includes(f"{service}/{part}"):
             return _UNUSED
         lines = self._lines[service][part]
         if source not in lines:

@@ -25,6 +25,8 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 CROWDED_PARTS = 250
 """An outage that names this many parts may have had no room for others that failed just as much."""
+STRAY_FRACTION = 0.1
+"""A part that fails less than this fraction as often as its service has scattered failures, and not the others' outage."""
 
 
 class _OutageInterval(NamedTuple):
@@ -35,6 +37,8 @@ class _OutageInterval(NamedTuple):
     service_share: float
 
     def of_part(self, failed: int, requests: int) -> list[Stretch]:
+        if failed / requests < STRAY_FRACTION * self.service_share:
+            return []
         share = failed / max(requests, MIN_REQUESTS)
         if len(self.outage.parts) >= CROWDED_PARTS:
             # With room it would have been named, so it is not spared for its few requests, up to the service's share.
@@ -89,11 +93,14 @@ class TrafficOutages:
         return [
             _with_downtime(self._by_id[outage], [worst for _, worst in worst_of(stretches)])
             for outage, stretches in by_outage.items()
+            if stretches
         ]
 
 
 def _may_include(outage: RecordedOutage, part: str) -> bool:
-    """Return whether an outage neither names a part, nor is limited to another one."""
+    """Return whether an outage neither names a part, nor is limited to others."""
+    if outage.is_limited_to_parts and len(outage.parts) < CROWDED_PARTS:
+        return False
     is_of_another = "table" in outage.scope and part_of(outage.scope["table"]) != part
     return part not in outage.parts and not is_of_another
 

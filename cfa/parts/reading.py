@@ -21,8 +21,15 @@ async def read_part_counts(
 ) -> PartCounts:
     """Return the counts of these services' parts in the intervals that a period touches."""
     counts = PartCounts(services, inventory.renames)
-    if not services:
-        return counts
+    if services:
+        await add_part_counts(counts, ledger, inventory, start, end)
+    return counts
+
+
+async def add_part_counts(
+    counts: PartCounts, ledger: LedgerSource, inventory: Inventory, start: float, end: float
+) -> None:
+    """Add the intervals that a period touches, which must be later than those that ``counts`` has."""
     for since, until in split(interval_of(start), ceil(end), chunk_seconds(inventory, "checks")):
         sums = await ledger.totals("tables", since, until, "summed")
         if not len(sums.key):
@@ -33,7 +40,6 @@ async def read_part_counts(
             by_check = await ledger.totals("checks", since, until, "large")
             failing = without_own_probes(_with_probes(failing, by_check), inventory)
         counts.add_failing(failing)
-    return counts
 
 
 def _with_probes(failing: Totals, by_check: Totals) -> Totals:

@@ -33,7 +33,7 @@ from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, full_budgets
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
-from cfa.services.state_rule import STATES, StateName
+from cfa.services.state_rule import STATES, ServiceFacts, StateName
 from cfa.services.states import ServiceStates
 from cfa.services.uptime import Timeline, Uptime
 from cfa.services.window_counts import (
@@ -224,6 +224,10 @@ class ServiceBoard:
         return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()
 
     # --- One service ---
+
+    def facts_of(self, number: int) -> ServiceFacts:
+        """Return what a service's state rests on."""
+        return self._states.facts[number]
 
     def row(self, number: int) -> Service:
         """Return one service as the API lists it."""

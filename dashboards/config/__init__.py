@@ -1,12 +1,16 @@
 """The console and Grafana settings in ``fivenines.yaml``."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, field_validator
 from pydantic.json_schema import SkipJsonSchema
 
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
+from fivenines_core.model.status_page import StatusPage, main_page
 
 
 class Frozen(BaseModel):
@@ -69,6 +73,8 @@ class ConsoleConfig(Frozen):
     )
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
+    customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()
+    """It is derived from ``status_pages``."""
     public_services: tuple[str, ...] = Field(
         (),
         max_length=100,
@@ -79,7 +85,14 @@ class ConsoleConfig(Frozen):
     @property
     def published(self) -> tuple[str, ...]:
         """The current names of ``public_services``."""
-        return tuple(dict.fromkeys(self.renamed.get(name, name) for name in self.public_services))
+        renames = Renames(self.renamed)
+        return tuple(dict.fromkeys(renames.name(counted_form(name)) for name in self.public_services))
+
+    @property
+    def status_pages(self) -> tuple[StatusPage, ...]:
+        """The main page, and then those of customers."""
+        main = replace(main_page(self.published), title=self.status_title, logo_file=self.status_logo_file)
+        return (main, *self.customer_pages)
 
 
 class GrafanaConfig(Frozen):

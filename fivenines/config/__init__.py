@@ -39,6 +39,7 @@ from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
+from fivenines.config.status_pages import PageName, PageSettings, page_problems
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.encodings import FileError
@@ -49,6 +50,7 @@ from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import with_units
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.masking import Secret, register_secrets
+from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import Folder, Holds, Host, NeededBy, Reload, TokenFile, Url
 from fivenines_core.model.subject import owner_of
 
@@ -108,6 +110,14 @@ class Config(Watched):
     backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
         None, description="The folder or bucket to which `fivenines up` writes backups, and how often."
     )
+    status_pages: dict[PageName, PageSettings] = Field(
+        {}, description="A status page for each customer, by name. Each is served at /status/for/NAME."
+    )
+    status_url: Url | None = Field(
+        None,
+        description="The address at which customers reach the status pages, such as https://status.example.org. "
+        "With a mail server, it lets them subscribe.",
+    )
     cluster: Annotated[ClusterConfig, Reload.REFUSED, NeededBy.CLUSTER] = ClusterConfig()
     canary: Annotated[CanarySection, NeededBy.CANARY] = CanarySection()
     collector: Annotated[CollectorConfig, NeededBy.COLLECTOR] = CollectorConfig()
@@ -136,7 +146,14 @@ class Config(Watched):
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
-        return self.model_copy(update=sections)
+        return self.model_copy(update=sections).with_status_pages(inventory.renames)
+
+    def with_status_pages(self, renames: Renames) -> Self:
+        """Return a copy in which the console and the alarm engine have the status pages."""
+        pages = tuple(settings.page(name, renames) for name, settings in self.status_pages.items())
+        console = self.console.model_copy(update={"customer_pages": pages})
+        cfa = self.cfa.model_copy(update={"status_pages": console.status_pages, "status_url": self.status_url})
+        return self.model_copy(update={"console": console, "cfa": cfa})
 
     def shares(self, inventory: Inventory) -> Shares:
         """Return the locations' shares of the checks."""
@@ -294,9 +311,10 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield the problems that concern several services: their teams, reports, renames, hosts and number."""
+    """Yield the problems that concern several services: their teams, reports, pages, renames, hosts and number."""
     problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
+    yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     for service, message in shared_host_problems(config.collector.customers):

@@ -3,6 +3,7 @@
 from functools import lru_cache
 
 from fivenines_core.model.masking import path_tokens, without_secrets
+from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.traffic import UNSPLIT
 
 
@@ -16,3 +17,9 @@ def part_name(value: str) -> str:
     if name == UNSPLIT:
         return f"/{name}"
     return name or value
+
+
+def counted_form(typed: str) -> str:
+    """Return a name such as ``shop//cart`` or ``api/acme`` as it is counted. A service's name stays as it is."""
+    service = service_of(typed)
+    return f"{service}/{part_name(part_of(typed))}" if service else typed

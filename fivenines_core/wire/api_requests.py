@@ -19,6 +19,14 @@ class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True
     services: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)] = ()
 
 
+class UpdateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request body for a public update. ``to`` names services, parts or ``/status``."""
+
+    by: str
+    text: str = ""
+    to: tuple[str, ...] = ()
+
+
 class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
 

@@ -138,6 +138,9 @@ class TimelineEntry:
 
     Only the note of a ``published`` entry is meant for customers. ``services`` are those that an acknowledgement
     covered, if it left out others that fired.
+
+    A ``published`` entry has the ``services`` and parts that it was addressed to, and the status ``pages`` that showed
+    any of them at that time. ``pages`` is None in all other entries, and in the updates of older releases.
     """
 
     at: Timestamp
@@ -147,6 +150,7 @@ class TimelineEntry:
     by: str | None = None
     note: str | None = None
     services: tuple[ServiceName, ...] = ()
+    pages: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -46,6 +46,8 @@ class FailingTraffic:
     worst_parts: tuple[FailedShare, ...] = ()
     only_part: str | None = None
     """The part to which the failure is limited, if there is one."""
+    is_limited_to_parts: bool = False
+    """True if only certain parts fail, be it one or several."""
     further_parts: tuple[str, ...] = ()
     """The latest few of the parts that went down after the first page."""
     zone: str | None = None

@@ -1,12 +1,14 @@
 """A story of checks that also keeps what the alarm engine stores, and gives the status page's summary of it."""
 
-from cfa.api.public.summary import SummaryBuilder, may_be_listed
+from cfa.api.public.situation import Situation, may_be_listed
+from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.planned import excluded_windows
+from fivenines_core.model.status_page import main_page
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
 
@@ -27,9 +29,9 @@ class StatusStory(Story):
         """The newest incident."""
         return list(self.stored)[-1]
 
-    def act(self, kind, subject, mute=None, text="", services=()):
+    def act(self, kind, subject, mute=None, **fields):
         """Validate, journal and apply an operator's action."""
-        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, text=text, services=services)
+        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, **fields)
         at, number = START + self.second, self.evaluator.triage.applied + 1
         assert self.evaluator.check_action(action, at) is None
         recorded = RecordedAction(number=number, after=self._cursor, at=at, action=action)
@@ -46,12 +48,15 @@ class StatusStory(Story):
 
     def summary(self, *names):
         """Return the summary with these services published, or all."""
+        return page_content(main_page(names), self.situation(), self.counts).summary
+
+    def situation(self, part_counts=None):
         incidents = self.stored | {incident.id: incident for incident in self.evaluator.incidents()}
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
         book = UptimeBook(self.config.cfa.inventory, UptimeRecord.of(self.evaluator, 0.0, windows), at)
-        return SummaryBuilder(self.evaluator, catalogue, listed, names, book).build(self.log, self.counts)
+        return Situation(self.evaluator, catalogue, listed, book, maintenance=self.log, part_counts=part_counts)
 
     def outages(self, *names):
         """Return the service, first second and last second of every listed outage."""

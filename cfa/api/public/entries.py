@@ -8,11 +8,13 @@ from math import inf
 from cfa.api.public.impact import Failure, Impact
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
+from cfa.incidents.public_updates import is_on_page, update_times
+from fivenines_core.model.status_page import is_part
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.notice import Notice
 
 _ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
-_PRIVATE_EVENTS = ("acknowledged", "noted", "muted")
+_NOT_FOR_EVERY_PAGE = ("acknowledged", "noted", "muted", "published", "retracted")
 
 
 def _public_id(*parts: object) -> str:
@@ -25,21 +27,35 @@ def moment(at: float) -> datetime:
     return datetime.fromtimestamp(int(at), UTC)
 
 
-def incident_entry(incident: Incident, impacts: Sequence[Impact], region: str) -> public.Incident | None:
-    """Return the entry for an incident's ``impacts`` on published services; None if it has no outage and no update."""
+def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, region: str) -> public.Incident | None:
+    """Return the entry for an incident's ``impacts`` on a page; None if it has no outage and no update."""
     failures = [(failure, impact.service) for impact in impacts if impact.is_outage for failure in impact.unplanned]
     failures.sort(key=lambda pair: -pair[0].start)
-    updates = incident.public_updates
+    updates = [update for update in incident.public_updates if is_on_page(update, page)]
     if not failures and not updates:
         return None
     shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
-    changes = [entry.at for entry in incident.timeline if entry.event not in _PRIVATE_EVENTS]
+    is_open = any(impact.is_open for impact in shown)
+    changes = update_times(incident, page)
     changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
+    # The times of the incident itself may be those of another tenant's outage.
+    shows_whole_service = not all(is_part(impact.service) for impact in shown)
+    if shows_whole_service:
+        changes += [entry.at for entry in incident.timeline if entry.event not in _NOT_FOR_EVERY_PAGE]
+    elif not failures and incident.closed_at:
+        changes.append(incident.closed_at)  # nothing else tells a reader of the feed that it is over
+
+    if failures:
+        started_at = failures[-1][0].start
+    elif shows_whole_service:
+        started_at = incident.episodes[0].first_failure_at
+    else:
+        started_at = updates[0].at
     return public.Incident(
         id=_public_id(region, incident.id),
-        state="ongoing" if any(impact.is_open for impact in shown) else "resolved",
+        state="ongoing" if is_open else "resolved",
         services=tuple(impact.service for impact in shown),
-        started_at=moment(failures[-1][0].start if failures else incident.episodes[0].first_failure_at),
+        started_at=moment(started_at),
         updated_at=moment(max(changes)),
         outages=tuple(_outage(*pair) for pair in failures),
         updates=tuple(public.Update(at=moment(entry.at), text=entry.note or "") for entry in reversed(updates)),

@@ -1,6 +1,6 @@
 """Split a service's part in an incident into planned work and unplanned failure (pure)."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from math import ceil, inf
@@ -9,6 +9,7 @@ from typing import NamedTuple
 from cfa.incidents.followers import MAX_LAG_SECONDS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
+from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
 from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, clip, insert, subtract, union
@@ -27,7 +28,7 @@ class Failure(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Impact:
-    """The effect of one incident on one service.
+    """The effect of one incident on one service or part.
 
     ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
     failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
@@ -57,7 +58,7 @@ def impact_of(
     incident: Incident,
     timeline: Timeline,
     windows: Iterable[Window],
-    expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]],
+    expand_scope: ExpandScope,
     at: float,
     *,
     recovered_at: float | None = None,
@@ -75,19 +76,8 @@ def impact_of(
     is_open = bool(outages) and outages[-1][1] == inf
     if not (outages and affects_customers(incident)) or incident.folded_into:
         return Impact(service=service, is_outage=False, is_open=is_open)
-    planned = []
-    for window in windows:
-        if window.start >= outages[-1][1] or window.end <= outages[0][0]:
-            continue
-        whole_service = expand_scope({"service": service})
-        failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
-        if window.mute.applies_to(incident.severity, incident.operations, whole_service):
-            planned.append((window, window.end))
-        elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
-            planned.append((window, _contained_until(window, incident)))
-    widened = (_widened(window, end, incident, service, is_latest=window is planned[-1][0]) for window, end in planned)
-    covered = union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
-    covered = union([*covered, *followed])
+    during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
+    covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
     is_outage = incident.severity == "page" and (part is None or part.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
@@ -101,6 +91,23 @@ def impact_of(
         is_of_traffic=bool(part and part.traffic),
         unplanned=unplanned,
     )
+
+
+def planned_spans(
+    incident: Incident, service: str, windows: Iterable[Window], expand_scope: ExpandScope, at: float
+) -> list[Span]:
+    """Return the times in which these windows, which overlap an incident, explain a service's failure in it."""
+    part = incident.part_of(service)
+    planned = []
+    for window in windows:
+        whole_service = expand_scope({"service": service})
+        failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
+        if window.mute.applies_to(incident.severity, incident.operations, whole_service):
+            planned.append((window, window.end))
+        elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
+            planned.append((window, _contained_until(window, incident)))
+    widened = (_widened(window, end, incident, service, is_latest=window is planned[-1][0]) for window, end in planned)
+    return union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
 
 
 def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:
@@ -132,10 +139,10 @@ def _failures(
     spans = subtract(spans, planned)
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
-    return [Failure(since, until, _outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
+    return [Failure(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
 
 
-def _outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:
+def outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:
     """Return the downtime of the outages in a time, or None if it was not watched."""
     if not clip(timeline.watched, start, end):
         return None

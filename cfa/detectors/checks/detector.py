@@ -331,6 +331,12 @@ class CheckDetector:
         monitor = self._monitors.get(service)
         return monitor.status(at) if monitor and monitor.results.checks else None
 
+    def failing_alerts(self, service: str) -> list[Alert]:
+        """Return the alerts of a service's checks that fail now. A single location's trouble is left out."""
+        monitor = self._monitors.get(service)
+        alerts = monitor.check_alerts if monitor else []
+        return [alert for alert in alerts if alert.kind != "location" and alert.is_failing]
+
     def pending_traffic_seconds(self, service: str) -> float:
         """Return for how long a service's requests have been failing without a page or a ticket being due."""
         monitor = self._monitors.get(service)

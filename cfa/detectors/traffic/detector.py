@@ -17,6 +17,7 @@ from cfa.detectors.checks.traffic_report import WHOLE, TrafficReport
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.older_releases import without_paged_failures
 from cfa.detectors.traffic.part_counts import PartCounts
+from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -84,6 +85,10 @@ class TrafficDetector:
         """Return the sources of a service that have of late counted parts as ``other``, because of ``parts_max``."""
         traffic = self._state.services.get(service, ServiceTraffic())
         return [name for name, source in traffic.sources.items() if now - source.overflowed_at < OVERFLOW_SECONDS]
+
+    def fault_of_part(self, service: str, part: str) -> PartFault | None:
+        """Return how the requests of one part fail now, or None if they do not."""
+        return fault_of(self._state.services.get(service, ServiceTraffic()), part)
 
     def pending_outages(self) -> list[RecordedOutage]:
         """Return the failures of all services that go on, but are not on record yet."""

@@ -177,6 +177,8 @@ class TrafficOutage(MeasuredFailure, kw_only=True):
     incident: str | None = None
     scope: Scope | None = None
     """The part and the zone to which it is limited. They decide whether work on only those excuses it."""
+    was_general: bool = False
+    """True once it has not been limited to certain parts."""
 
     @property
     def stretches(self) -> tuple[Stretch, ...]:

@@ -208,6 +208,7 @@ class ServiceTraffic(msgspec.Struct):
         for source in self.sources.values():
             if source.outage and source.outage.is_reported:
                 source.outage.widen_scope(scope)
+                source.outage.was_general |= not description.is_limited_to_parts
 
     def take_records(self, incident: str | None) -> list[RecordedOutage]:
         """Return the outages to put on record, and forget those that are over. ``incident`` is that of the alert."""
@@ -247,6 +248,7 @@ class ServiceTraffic(msgspec.Struct):
             scope=outage.scope or {},
             is_ongoing=is_ongoing,
             source=source,
+            is_limited_to_parts=outage.scope is not None and not outage.was_general,
             parts={} if outage.is_lone_client else self._parts_named_by(source),
         )
 

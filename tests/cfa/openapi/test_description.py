@@ -69,6 +69,8 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
     story.run(10, down("shop"))
     story.maintain("backup", 60)
     values = {"id": story.evaluator.incidents()[0].id, "name": "shop"}
+    (window,) = story.evaluator.triage.mutes
+    queries = {"for-update": {"incident": values["id"]}, "for-maintenance": {"id": window}}
     async with engine_of(story, tmp_path) as built, TestClient(TestServer(built.app)) as client:
         description = await (await client.get("/v1/openapi.json")).json()
         for schema in description["components"]["schemas"].values():
@@ -78,7 +80,8 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})
             if "$ref" in schema:
-                response = await client.get(path.format(**values), params={"version": "1", "service": "shop"})
+                query = queries.get(path.rpartition("/")[2], {"version": "1", "service": "shop"})
+                response = await client.get(path.format(**values), params=query)
                 validator = Draft202012Validator(schema | {"components": description["components"]})
                 assert [
                     f"{path} {e.json_path}: {e.message}" for e in validator.iter_errors(await response.json())

@@ -1,0 +1,71 @@
+"""List the services, parts and pages to which an operator can address an incident's update (pure)."""
+
+from collections.abc import Sequence
+
+from cfa.config import CfaConfig
+from cfa.incidents.incident import Incident
+from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
+from cfa.services.book import UptimeBook
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import MAIN_PAGE, is_part, parts_on
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_status_pages import Addressee
+from fivenines_core.wire.traffic import ALL_SOURCES
+
+MAX_EXAMPLES = 8
+
+
+class UpdateAddressees:
+    """The possible readers of the updates of an incident of these ``services``."""
+
+    def __init__(self, incident: Incident, services: Sequence[str], config: CfaConfig, book: UptimeBook) -> None:
+        self._services = services
+        self._pages = config.status_pages
+        self._failed = _failed_parts(incident, services, book)
+        self._is_about_parts = is_about_parts(incident)
+        in_reports = {name for report in config.all_reports for name in report.only if is_part(name)}
+        published = {name for name in parts_on(self._pages) | in_reports if owner_of(name) in services}
+        self._names = [*sorted(published & self._failed), *services, MAIN_PAGE, *sorted(published - self._failed)]
+        """The choices, the likeliest first."""
+        self.must_choose = self._is_about_parts and config.has_customer_pages
+
+    @property
+    def choices(self) -> tuple[Addressee, ...]:
+        """Each choice with its pages."""
+        choices = []
+        for name in self._names:
+            pages = tuple(page.name for page in self.readers([name]).pages)
+            choices.append(Addressee(name=name, pages=pages, has_failed=name in self._failed))
+        return tuple(choices)
+
+    def unknown(self, typed: Sequence[str]) -> list[str]:
+        """Return the names that are no choice. Any part that has failed is one, for a report on demand."""
+        return [name for name in typed if counted_form(name) not in {*self._names, *self._failed}]
+
+    def examples(self) -> str:
+        """List the first choices for a message."""
+        names = [f"{name} (everybody)" if name in self._services else name for name in self._names]
+        if len(names) > MAX_EXAMPLES:
+            names[MAX_EXAMPLES:] = ["…"]
+        return ", ".join(names)
+
+    def readers(self, typed: Sequence[str]) -> Readers:
+        """Return who reads an update to these names, or one that names nobody."""
+        addressed = [counted_form(name) for name in typed] or self._by_default()
+        return readers_of(addressed, self._services, self._pages)
+
+    def _by_default(self) -> Sequence[str]:
+        if self.must_choose:
+            return []
+        if self._is_about_parts:
+            return [MAIN_PAGE]  # it is the only page, and the reports of the other parts must not quote the update
+        return self._services
+
+
+def _failed_parts(incident: Incident, services: Sequence[str], book: UptimeBook) -> set[str]:
+    failed = set()
+    for service in services:
+        for outage in book.evidence(service, ALL_SOURCES).outages:
+            if outage.incident == incident.id:
+                failed |= {f"{service}/{part}" for part in outage.parts}
+    return failed

@@ -1,0 +1,103 @@
+"""Work out what a status page says about a whole service (pure)."""
+
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date, datetime
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from cfa.api.public.days import CountsByDay, service_days
+from cfa.api.public.impact import Impact, impact_of
+from cfa.api.public.situation import Situation
+from cfa.api.public.windows import PageWindows
+from cfa.config.policy import BLIND_SECONDS
+from cfa.services.open_incidents import recovered_at
+from fivenines_core.wire import public_status as public
+from fivenines_core.wire.api_services import Service
+
+AVAILABILITY_DAYS = 30
+PUBLIC_STATES: Mapping[str, public.State] = {
+    "ok": "operational",
+    "maintenance": "maintenance",
+    "unknown": "no_data",
+    "degraded": "degraded",
+    "failing": "disrupted",
+}
+
+
+class Line(NamedTuple):
+    """A service or part on a page, and the effects of incidents on it, by the incident's id."""
+
+    service: public.Service
+    impacts: Mapping[str, Impact]
+
+
+def service_line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay) -> Line:
+    """Return the line of a service that is on the board."""
+    row = situation.board.row(situation.numbers[name])
+    timeline = situation.book.timeline(name)
+    jobs = situation.evaluator.jobs.jobs
+    impacts = {}
+    for incident in situation.incidents_of[name]:
+        impacts[incident.id] = impact_of(
+            incident,
+            timeline,
+            windows.started[name],
+            situation.evaluator.triage.expand_scope,
+            situation.at,
+            recovered_at=recovered_at(incident, jobs),
+            followed=windows.follow(incident, name),
+        )
+
+    job = jobs.get(name) if row.job_only else None
+    days = service_days(
+        situation.calendar,
+        counts,
+        row.objective,
+        list(impacts.values()),
+        [(window.start, min(window.end, situation.at)) for window in windows.started[name]],
+        timeline=timeline if row.has_uptime else None,
+        healthy=job.healthy_spans(situation.at) if job else (),
+    )
+    service = public.Service(
+        name=name,
+        title=situation.config.inventory.title_of(name),
+        state=_state(situation, row, impacts.values()),
+        has_uptime=row.has_uptime,
+        uptime=row.uptime,
+        uptime_estimated=row.uptime_estimated,
+        uptime_meets_objective=None if row.uptime is None else row.uptime >= row.objective,
+        downtime_seconds=row.downtime_seconds,
+        planned_downtime_seconds=row.planned_downtime_seconds,
+        availability=row.availability,
+        meets_objective=None if row.availability is None else row.availability >= row.objective,
+        watched_since=_watched_since(row, days, situation.config.inventory.time_zone),
+        days=days,
+    )
+    return Line(service, impacts)
+
+
+def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> public.State:
+    """Return a service's state on the board, unless that rests on old data or on failures that were planned."""
+    state = PUBLIC_STATES[row.state]
+    if state not in ("disrupted", "degraded"):
+        return state
+    rests_on_probes = row.source == "canaries" and not any(each.is_open and each.is_of_traffic for each in impacts)
+    if rests_on_probes and situation.at - (situation.evaluator.canary_at or 0.0) > BLIND_SECONDS:
+        return "no_data"
+    if any(impact.is_ongoing for impact in impacts):
+        return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
+    return "maintenance" if any(impact.is_planned for impact in impacts) else state
+
+
+def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:
+    """Return the first day with data if it is recent. For a service with only counters, the ledger knows it."""
+    if row.watched_since is not None:
+        return datetime.fromtimestamp(row.watched_since, ZoneInfo(time_zone)).date()
+    return first_day_if_recent(days, [day for day in days if day.availability is not None])
+
+
+def first_day_if_recent(days: Sequence[public.Day], with_data: Sequence[public.Day]) -> date | None:
+    """Return the first of the days ``with_data``, if the figures therefore cover less than their usual time."""
+    if with_data and with_data[0].date >= days[-AVAILABILITY_DAYS].date:
+        return with_data[0].date
+    return None

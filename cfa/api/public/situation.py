@@ -1,0 +1,73 @@
+"""Gather what all status pages of one moment have in common, so that each further page costs little (pure)."""
+
+from collections import defaultdict
+from collections.abc import Collection
+from math import ceil
+
+from cfa.api.public.days import calendar_until
+from cfa.api.public.impact import affects_customers
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import Incident
+from cfa.incidents.maintenance import MaintenanceLog
+from cfa.parts.book import PartBook
+from cfa.parts.counts import PartCounts
+from cfa.services.board import ServiceBoard
+from cfa.services.book import UptimeBook
+from cfa.services.catalogue import ServiceCatalogue
+
+
+def may_be_listed(incident: Incident) -> bool:
+    """Return whether the status pages need to know about an incident."""
+    is_published = any(entry.event == "published" for entry in incident.timeline)
+    return affects_customers(incident) or is_published
+
+
+class Situation:
+    """The services, incidents and maintenance at the time of the ``book``. All of it is private.
+
+    ``part_counts`` is None if the ledger has not been read, and parts then have no figures.
+    """
+
+    def __init__(
+        self,
+        evaluator: Evaluator,
+        catalogue: ServiceCatalogue,
+        incidents: Collection[Incident],
+        book: UptimeBook,
+        *,
+        maintenance: MaintenanceLog,
+        part_counts: PartCounts | None,
+    ) -> None:
+        self.at = book.at
+        self.evaluator = evaluator
+        self.config = evaluator.config
+        self.store_name = catalogue.store
+        self.book = book
+        self.part_counts = part_counts
+        self.calendar = calendar_until(self.at, self.config.inventory.time_zone)
+        self.notices = list(maintenance.notices.values())
+        self.windows = maintenance.windows(self.calendar.midnights[0], self.at)
+
+        self.incidents = {incident.id: incident for incident in incidents}
+        self.incidents_of: dict[str, list[Incident]] = defaultdict(list)
+        for incident in incidents:
+            for service in catalogue.services_of(incident):
+                self.incidents_of[service].append(incident)
+
+        harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
+        self.board = ServiceBoard(evaluator, catalogue, harmful, self.at, book)
+        self.numbers = {self.board.names[number]: number for number in self.board.order}
+        """The number of each service on the board, the worst first."""
+        self._part_books: dict[str, PartBook] = {}
+
+    def configured_services(self) -> list[str]:
+        """Return the services that an operator has named, the worst first."""
+        return [name for name, number in self.numbers.items() if self.board.is_configured(number)]
+
+    def parts_of(self, service: str) -> PartBook:
+        """Return the parts of a configured service, for all days of the calendar."""
+        if service not in self._part_books:
+            counts = self.part_counts or PartCounts([service], self.config.inventory.renames)
+            period = (self.calendar.midnights[0], ceil(self.at))
+            self._part_books[service] = PartBook(self.book, counts, service, period)
+        return self._part_books[service]

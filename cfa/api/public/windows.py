@@ -1,0 +1,132 @@
+"""Decide which maintenance windows concern the services and parts of one status page, and which it announces (pure)."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+
+from cfa.api.public.entries import maintenance_entry
+from cfa.api.public.impact import followed_spans
+from cfa.api.public.situation import Situation
+from cfa.incidents.followers import needs_under
+from cfa.incidents.incident import Incident
+from cfa.incidents.maintenance import Window
+from cfa.incidents.silence import Mute, matches
+from cfa.statistics.spans import Span
+from fivenines_core.model.status_page import MAIN_PAGE, is_part
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire import public_status as public
+
+MAX_PAST_WINDOWS = 20
+
+
+class PageWindows:
+    """The maintenance of the page that has this name, and shows the services and parts in ``names``."""
+
+    def __init__(self, situation: Situation, page: str, names: Sequence[str]) -> None:
+        self._situation = situation
+        self._config = situation.config
+        self._page = page
+        self._names = names
+        self._names_by_mute: dict[tuple[int, int], list[str]] = {}
+        self._followers: dict[tuple[int, float], set[str]] = defaultdict(set)
+        """The services that failed because they need one under a window, by the window's number and start."""
+        self._pieces = [piece for window in situation.windows for piece in window.parts()]
+        """The windows, divided wherever their team's services have changed."""
+        self.started: dict[str, list[Window]] = defaultdict(list)
+        """The pieces that have started, for each name whose failures they may explain."""
+        for piece in self._pieces:
+            if piece.has_started(situation.at):
+                for name in self._names_in(piece):
+                    self.started[name].append(piece)
+
+    def _names_in(self, window: Window) -> list[str]:
+        """Return :meth:`_names_under` the window's mute, computed only once for all its repetitions."""
+        key = (window.number, window.mute.revision)
+        if key not in self._names_by_mute:
+            self._names_by_mute[key] = self._names_under(window.mute)
+        return self._names_by_mute[key]
+
+    def _names_under(self, mute: Mute) -> list[str]:
+        """Return the names that the work may affect. Work on a zone may affect all."""
+        scope = self._situation.evaluator.triage.expand_scope(mute.scope)
+        if not fnmatchcase(self._config.region, scope["region"]):
+            return []
+        names = [name for name in self._names if not is_part(name) or _includes_all_of(mute, name)]
+        if "service" not in scope:
+            return names
+        services = (name for name in names if name != self._situation.store_name)
+        return [name for name in services if matches("service", scope["service"], owner_of(name))]
+
+    def follow(self, incident: Incident, name: str) -> list[Span]:
+        """Return the times of a failure that work on a needed service explains. That work is then announced for it."""
+        service = owner_of(name)
+        start = incident.episodes[0].first_failure_at
+        end = incident.closed_at or self._situation.at
+        followed: list[Span] = []
+        for window in self._pieces:
+            if not window.has_started(end) or window.end <= start:
+                continue
+            needs = self._needs_under(window.mute, service)
+            down = self._situation.book.down_spans(needs, window.start, window.end)
+            if needs and (spans := followed_spans(incident, service, window, down)):
+                self._followers[window.number, window.start].add(name)
+                followed += spans
+        return followed
+
+    def _needs_under(self, mute: Mute, service: str) -> list[str]:
+        return needs_under(mute, service, self._config.inventory, self._config.region)
+
+    # --- Announcements ---
+
+    def announces(self, mute: Mute) -> bool:
+        """Return whether the page announces a window before anything has failed."""
+        return bool(self._announced_names(mute)) or self._is_announced_as_infrastructure(mute)
+
+    def _is_infrastructure(self, mute: Mute) -> bool:
+        return "service" not in self._situation.evaluator.triage.expand_scope(mute.scope)
+
+    def _is_announced_as_infrastructure(self, mute: Mute) -> bool:
+        is_in_region = fnmatchcase(self._config.region, mute.scope.get("region", "*"))
+        may_name_a_tenant = "table" in mute.scope and self._page != MAIN_PAGE
+        return is_in_region and self._is_infrastructure(mute) and not may_name_a_tenant
+
+    def _announced_names(self, mute: Mute) -> list[str]:
+        if self._is_infrastructure(mute):
+            return []
+        names = self._names_under(mute)
+        if self._config.has_customer_pages:
+            # Work on one tenant is for that tenant's page, and not for those who see the whole service.
+            names = [name for name in names if _includes_all_of(mute, name)]
+        if mute.public_message:
+            names += [name for name in self._names if self._needs_under(mute, owner_of(name))]
+        return names
+
+    def entries(self) -> tuple[public.Maintenance, ...]:
+        """Return the current and future windows, and then recent ones: only the latest of each repeating series."""
+        at = self._situation.at
+        current = [self._entry(window) for window in self._situation.windows if not window.is_over(at)]
+        over = [window for window in self._situation.windows if window.is_over(at)]
+        past: dict[int, public.Maintenance] = {}
+        for window in sorted(over, key=lambda each: (-each.end, -each.start)):
+            is_wanted = window.number not in past and len(past) < MAX_PAST_WINDOWS
+            if is_wanted and (entry := self._entry(window)):
+                past[window.number] = entry
+        return (*filter(None, current), *past.values())
+
+    def _entry(self, window: Window) -> public.Maintenance | None:
+        at = self._situation.at
+        # A team's window names the present services while it lasts, and afterwards all that it has covered.
+        pieces = window.parts() if window.is_over(at) else window.parts()[-1:]
+        names: list[str] = []
+        for piece in pieces:
+            names += self._announced_names(piece.mute)
+            names += sorted(self._followers.get((piece.number, piece.start), ()))
+        if not names and not self._is_announced_as_infrastructure(window.mute):
+            return None
+        return maintenance_entry(window, list(dict.fromkeys(names)), at, self._config.region)
+
+
+def _includes_all_of(mute: Mute, name: str) -> bool:
+    """Return whether the work is not limited to certain parts, or else is on this one."""
+    pattern = mute.scope.get("table", "*")
+    return matches("table", pattern, name) or matches("table", pattern, owner_of(name))

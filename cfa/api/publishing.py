@@ -1,0 +1,109 @@
+"""HTTP endpoints that list the status pages, say where a message would appear, and publish an update (shell)."""
+
+from collections.abc import Iterable, Sequence
+
+from aiohttp import web
+
+from cfa.api.operators import OperatorApi, parse_body
+from cfa.api.public.addressees import UpdateAddressees
+from cfa.api.public.summary import names_on
+from cfa.api.public.windows import PageWindows
+from cfa.api.service_routes import ServicesApi
+from cfa.api.status_page import StatusPageApi
+from cfa.engine.engine import Engine
+from cfa.incidents.actions import OperatorAction
+from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import StatusPage, is_part
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.api_requests import UpdateBody
+from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
+
+
+class PublishingApi:
+    """Handlers for ``/v1/status-pages`` and ``/v1/incidents/ID/publish``."""
+
+    def __init__(self, engine: Engine, operators: OperatorApi, services: ServicesApi, content: StatusPageApi) -> None:
+        self._engine = engine
+        self._operators = operators
+        self._services = services
+        self._content = content
+        self._pages = engine.config.status_pages
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Add the routes to ``router``."""
+        router.add_get("/v1/status-pages", self._list)
+        router.add_get("/v1/status-pages/for-update", self._for_update)
+        router.add_get("/v1/status-pages/for-notice", self._for_notice)
+        router.add_get("/v1/status-pages/for-maintenance", self._for_maintenance)
+        router.add_post("/v1/incidents/{id}/publish", self._publish)
+
+    def _link(self, page: StatusPage, idle_parts: Iterable[str] = ()) -> PageLink:
+        return PageLink(
+            name=page.name,
+            title=page.title,
+            path=page.path,
+            url=self._engine.config.status_page_url(page),
+            services=page.services,
+            idle_parts=tuple(idle_parts),
+        )
+
+    async def _list(self, _: web.Request) -> web.Response:
+        counts = (await self._content.situation()).part_counts
+
+        def is_idle(name: str) -> bool:
+            return counts is not None and is_part(name) and part_of(name) not in counts.parts_of(owner_of(name))
+
+        links = [self._link(page, filter(is_idle, page.services)) for page in self._pages]
+        return json_response(PageList(pages=tuple(links)))
+
+    async def _for_notice(self, request: web.Request) -> web.Response:
+        names = [counted_form(name) for name in request.query.getall("service", [])]
+        pages = [page for page in self._pages if not names or page.concerned_by(names)]
+        return json_response(PageList(pages=tuple(map(self._link, pages))))
+
+    async def _for_maintenance(self, request: web.Request) -> web.Response:
+        mute = self._engine.evaluator.triage.mutes.get(request.query.get("id", ""))
+        if mute is None or mute.kind != "maintenance":
+            raise RequestRejected(404, "unknown_silence", "there is no such window; see: fivenines maintenance list")
+        situation = await self._content.situation()
+        links = []
+        for page in self._pages:
+            windows = PageWindows(situation, page.name, names_on(page, situation))
+            if windows.announces(mute):
+                links.append(self._link(page))
+        return json_response(PageList(pages=tuple(links)))
+
+    async def _for_update(self, request: web.Request) -> web.Response:
+        typed = request.query.getall("to", [])
+        addressees = await self._addressees(request.query.get("incident", ""), typed)
+        pages = tuple(map(self._link, addressees.readers(typed).pages))
+        return json_response(UpdatePreview(pages=pages, must_choose=addressees.must_choose, choices=addressees.choices))
+
+    async def _publish(self, request: web.Request) -> web.Response:
+        body = await parse_body(request, UpdateBody)
+        name = request.match_info["id"]
+        addressees = await self._addressees(name, body.to)
+        if addressees.must_choose and not body.to:
+            reason = f"{name} may concern only some customers, so say whom the update is for"
+            raise RequestRejected(422, "bad_value", f"{reason}: {addressees.examples()}")
+        readers = addressees.readers(body.to)
+        pages = tuple(page.name for page in readers.pages)
+        await self._operators.submit(
+            OperatorAction(
+                kind="publish", by=body.by, subject=name, text=body.text, services=readers.services, pages=pages
+            )
+        )
+        return json_response(await self._operators.incident_json(name) or {})
+
+    async def _addressees(self, name: str, typed: Sequence[str]) -> UpdateAddressees:
+        """Return to whom an incident's update can go. Raises ``RequestRejected`` if a ``typed`` name is not among them."""
+        incident = await self._operators.find_incident(name)
+        if incident is None:
+            raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
+        services = self._services.catalogue.services_of(incident)
+        addressees = UpdateAddressees(incident, services, self._engine.config, self._services.uptime.book())
+        if unknown := addressees.unknown(typed):
+            reason = f"no status page or report shows {unknown[0]!r} in this incident"
+            raise RequestRejected(422, "bad_value", f"{reason}; choose from: {addressees.examples()}")
+        return addressees

@@ -1,0 +1,93 @@
+"""Keep the last 90 days of counts of the parts that status pages show, while somebody asks for them (shell).
+
+All but the last day is *settled*. It is read once a day, and again if an exclusion changes.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Collection
+from math import inf
+from typing import NamedTuple
+
+from cfa.feeds.port import FeedUnavailable
+from cfa.parts.counts import PartCounts
+from cfa.parts.reading import add_part_counts
+from cfa.services.live import LOOK_BACK_SECONDS, LiveUptime
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.exclusion import LedgerExclusion
+
+logger = logging.getLogger("cfa.api")
+
+DAY_SECONDS = 86_400
+WAIT_SECONDS = 1.0
+"""A request waits at most this long from the start of a read. After that it gets the previous counts."""
+MIN_REST_SECONDS = 10.0
+REST_FACTOR = 20
+"""The pause after a read is this many times as long as reading the unsettled counts took."""
+KEPT_SECONDS = 1_800.0
+"""Older counts are not used, because the failures since then would be missing from the figures."""
+
+
+class _Settled(NamedTuple):
+    until: float
+    exclusions: list[LedgerExclusion]
+    counts: PartCounts
+
+
+class PublishedCounts:
+    """The counts of some ``parts``, which are named like ``api/acme``."""
+
+    def __init__(self, uptime: LiveUptime, parts: Collection[str]) -> None:
+        self._uptime = uptime
+        self._parts = parts
+        self._settled: _Settled | None = None
+        self._counts: PartCounts | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._started_at = -inf
+        self._read_at = -inf
+        self._due_at = -inf
+
+    async def get(self) -> PartCounts | None:
+        """Start a read if one is due, and return the latest counts, or None if there are no recent ones."""
+        if not self._parts:
+            return None
+        if self._task is None or (self._task.done() and time.monotonic() >= self._due_at):
+            self._started_at = time.monotonic()
+            self._task = asyncio.create_task(self._update())
+        await asyncio.wait({self._task}, timeout=self._started_at + WAIT_SECONDS - time.monotonic())
+        return self._counts if time.monotonic() - self._read_at < KEPT_SECONDS else None
+
+    async def close(self) -> None:
+        """Cancel a read that is in progress."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait({self._task})
+
+    async def _update(self) -> None:
+        seconds = 0.0
+        try:
+            seconds = await self._read()
+        except FeedUnavailable as error:
+            logger.info("cannot read the ledger for the parts on status pages: %s", error)
+        except Exception:
+            logger.exception("cannot count the parts on status pages")
+        self._due_at = time.monotonic() + max(MIN_REST_SECONDS, REST_FACTOR * seconds)
+
+    async def _read(self) -> float:
+        """Replace the counts, and return the seconds that the unsettled ones took."""
+        ledger = await self._uptime.read_ledger()
+        exclusions = await ledger.excluded_times()
+        book = self._uptime.book()
+        until = (book.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
+        if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
+            settled = PartCounts(set(map(owner_of, self._parts)), book.inventory.renames, only=self._parts)
+            await add_part_counts(settled, ledger, book.inventory, book.record.since, until)
+            self._settled = _Settled(until, exclusions, settled)
+
+        started_at = time.monotonic()
+        counts = self._settled.counts.copy()
+        await add_part_counts(counts, ledger, book.inventory, until, book.at)
+        self._counts = counts
+        self._read_at = time.monotonic()
+        return self._read_at - started_at

@@ -1,0 +1,74 @@
+"""Define a status page, and decide which of its lines a message for customers concerns (pure).
+
+A page lists services and parts of services, such as ``shop`` and ``api/acme``. The *main page* is ``/status``, and the
+others come from ``status_pages``.
+"""
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from fivenines_core.model.subject import owner_of, service_of
+
+MAIN_PAGE = "/status"
+"""The name of the main page. No configured page has a slash in its name."""
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceGroup:
+    """The services and parts under one heading, which is empty if the page has no headings."""
+
+    heading: str
+    services: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StatusPage:
+    """One status page. Only the main page may have no services, and it then shows all."""
+
+    name: str = MAIN_PAGE
+    title: str = "Service status"
+    groups: tuple[ServiceGroup, ...] = ()
+    logo_file: Path | None = None
+
+    @property
+    def path(self) -> str:
+        """Its path on the console."""
+        return "/status" if self.name == MAIN_PAGE else f"/status/for/{self.name}"
+
+    @property
+    def services(self) -> tuple[str, ...]:
+        """Its services and parts, in order."""
+        return tuple(dict.fromkeys(name for group in self.groups for name in group.services))
+
+    @property
+    def is_open(self) -> bool:
+        """True if it needs no sign-in, even on a private console."""
+        return bool(self.services)
+
+    def concerned_by(self, addressed: Collection[str]) -> list[str]:
+        """Return those of its services and parts that a message about the ``addressed`` ones concerns."""
+        if not self.services:
+            return [name for name in addressed if not is_part(name)]
+        return [name for name in self.services if is_concerned(name, addressed)]
+
+
+def is_part(name: str) -> bool:
+    """Return whether a name is that of a part, such as ``api/acme``, rather than of a whole service."""
+    return service_of(name) is not None
+
+
+def is_concerned(name: str, addressed: Collection[str]) -> bool:
+    """Return whether a message concerns a service or part. One about a service is for all its parts, but not the reverse."""
+    return name in addressed or owner_of(name) in addressed
+
+
+def parts_on(pages: Iterable[StatusPage]) -> set[str]:
+    """Return the parts that these pages show."""
+    return {name for page in pages for name in page.services if is_part(name)}
+
+
+def main_page(services: Iterable[str]) -> StatusPage:
+    """Return the main page with these services."""
+    names = tuple(services)
+    return StatusPage(groups=(ServiceGroup("", names),) if names else ())

@@ -1,0 +1,41 @@
+"""The status pages as operators see them in ``/v1/status-pages`` (pure)."""
+
+import msgspec
+
+
+class PageLink(msgspec.Struct, frozen=True, kw_only=True):
+    """A status page. ``path`` is its place on the console, and ``url`` its address for customers.
+
+    ``services`` is empty if it shows all. ``idle_parts`` have had no request in 90 days, and may be misspelt.
+    """
+
+    name: str
+    title: str
+    path: str
+    url: str
+    services: tuple[str, ...] = ()
+    idle_parts: tuple[str, ...] = ()
+
+
+class PageList(msgspec.Struct, frozen=True, kw_only=True):
+    """Status pages, the main one first."""
+
+    pages: tuple[PageLink, ...] = ()
+
+
+class Addressee(msgspec.Struct, frozen=True, kw_only=True):
+    """A service, a part or ``/status``, to which an update can be addressed, and the names of its pages.
+
+    ``has_failed`` is true for a part whose own requests have failed in the incident.
+    """
+
+    name: str
+    pages: tuple[str, ...] = ()
+    has_failed: bool = False
+
+
+class UpdatePreview(PageList, frozen=True, kw_only=True):
+    """The pages that would show an update. If the operator ``must_choose``, there are none without ``to``."""
+
+    must_choose: bool = False
+    choices: tuple[Addressee, ...] = ()
