@@ -1,7 +1,6 @@
 """Serve ``GET /v1/status-page``: everything that one status page shows, and nothing else (shell)."""
 
 import asyncio
-import time
 from typing import NamedTuple
 
 from aiohttp import web
@@ -78,7 +77,11 @@ class StatusPageApi:
         async with self._lock:
             last_action = self._engine.evaluator.triage.applied
             cached = self._cached
-            if cached and cached.last_action == last_action and time.monotonic() - cached.built_at < SHARED_SECONDS:
+            if (
+                cached
+                and cached.last_action == last_action
+                and abs(self._engine.now() - cached.built_at) < SHARED_SECONDS
+            ):
                 return cached.situation
             uptime = self._services.uptime
             part_counts = await self._part_counts.get()
@@ -92,7 +95,7 @@ class StatusPageApi:
                 maintenance=uptime.maintenance,
                 part_counts=part_counts,
             )
-            self._cached = _Cached(situation, time.monotonic(), last_action)
+            self._cached = _Cached(situation, self._engine.now(), last_action)
             return situation
 
     async def _catch_up(self) -> None:

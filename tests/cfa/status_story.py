@@ -51,6 +51,7 @@ class StatusStory(Story):
         return page_content(main_page(names), self.situation(), self.counts).summary
 
     def situation(self, part_counts=None):
+        """Return what all pages have in common now."""
         incidents = self.stored | {incident.id: incident for incident in self.evaluator.incidents()}
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)

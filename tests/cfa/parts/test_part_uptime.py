@@ -144,3 +144,11 @@ async def test_the_summary_names_a_bad_part_that_has_not_spent_the_budget_yet():
 async def test_the_sum_of_the_small_parts_is_no_part():
     parts = await parts_of([*ELM_FAILS, servers(0, 100, 1, "shop/")])
     assert sorted(parts.parts()) == ["acme", "elm"]
+
+
+@pytest.mark.parametrize(("failed", "is_limited"), [(3, True), (1000, False)])
+async def test_a_stray_failure_does_not_get_the_times_of_several_other_tenants(failed, is_limited):
+    rows = [servers(0, 2999, 1), servers(0, 2 * failed, failed, ELM), servers(0, 2 * failed, failed, "shop/oak")]
+    of_both = outage("servers", 100, 200, 0.5, parts=naming("elm", "oak"), is_limited_to_parts=is_limited)
+    parts = await parts_of(rows, [of_both])
+    assert [row.kind for row in parts.timeline("acme").rows(START, END)] == ["counted"]

@@ -1,0 +1,141 @@
+"""A customer's page has that customer's outages, updates, notices and maintenance, and nobody else's."""
+
+import msgspec
+import pytest
+
+from cfa.api.public.addressees import UpdateAddressees
+from cfa.api.public.summary import page_content
+from cfa.incidents.public_updates import is_in_report
+from cfa.parts.counts import PartCounts
+from tests.cfa.detectors.checks.story import down
+from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
+from tests.cfa.status_story import StatusStory, second_of
+
+SERVICES = {"api": {"counters": COUNTED, "title": "API", "needs": "db"}, "db": {}}
+PAGES = {name: {"services": [f"api/{name}"]} for name in ("acme", "birch")}
+BIRCH_FAILS = failing(1, part="birch")
+
+
+class _Story(StatusStory, TrafficStory):
+    def __init__(self, services=SERVICES, pages=PAGES):
+        super().__init__(services, status_pages=pages)
+        self.per_second = dict.fromkeys(("acme", "birch", "cedar", "elm"), 20)
+        self.play(20)
+
+    def content(self, name):
+        page = next(page for page in self.config.cfa.status_pages if page.name == name)
+        return page_content(page, self.situation(PartCounts(["api"], self.config.cfa.inventory.renames)), {})
+
+    def page(self, name):
+        return self.content(name).summary
+
+    def addressees(self):
+        situation = self.situation()
+        return UpdateAddressees(situation.incidents[self.incident_id], ["api"], self.config.cfa, situation.book)
+
+    def publish(self, text, *to):
+        readers = self.addressees().readers(to)
+        pages = tuple(page.name for page in readers.pages)
+        self.act("publish", self.incident_id, text=text, services=readers.services, pages=pages)
+
+    def showing(self, text):
+        names = [page.name for page in self.config.cfa.status_pages]
+        return [name for name in names if text.encode() in msgspec.json.encode(self.page(name))]
+
+    def times(self, name):
+        outages = [outage for incident in self.page(name).incidents for outage in incident.outages]
+        return [(second_of(each.started_at), each.ended_at and second_of(each.ended_at)) for each in outages]
+
+
+@pytest.fixture
+def story():
+    return _Story()
+
+
+def test_nothing_about_another_tenant_changes_a_page(story):
+    quiet = _Story()
+    for _ in range(6):
+        story.play(10, BIRCH_FAILS)
+        quiet.play(10)
+        assert story.page("acme") == quiet.page("acme")
+    story.publish("Birch's shard", "api/birch")
+    story.act("notice", "n-1", text="Birch's invoice", services=("api/birch",))
+    story.plan(60, after=600, scope={"service": "api", "table": "api/birch"}, public_message="Birch's move")
+    assert story.page("acme") == quiet.page("acme")
+    assert [story.showing(text) for text in ("shard", "invoice", "move")] == [["birch"]] * 3
+    assert (story.page("acme").state, story.page("birch").state) == ("operational", "disrupted")
+
+
+def test_a_tenant_that_joins_later_has_its_own_times_and_no_earlier_update(story):
+    story.play(60, BIRCH_FAILS)
+    story.publish("Birch's shard", "api/birch")
+    story.play(60, lambda stream: stream.part in ("acme", "birch"))
+    assert story.times("acme") == [(80, None)]
+    story.play(40, BIRCH_FAILS)
+    story.publish("Still the shard", "api/birch")
+    story.act("retract", story.incident_id)
+    page = story.page("acme")
+    (entry,) = page.incidents
+    assert (page.state, entry.state, second_of(entry.updated_at)) == ("operational", "resolved", 140)
+    assert (story.times("acme"), story.times("birch")) == ([(80, 140)], [(20, None)])
+    assert page.services[0].downtime_seconds == entry.outages[0].downtime_seconds == pytest.approx(60)
+    assert story.showing("shard") == ["birch"]
+    assert story.content("acme").open_alerts == {entry.id}
+
+
+def test_failed_checks_disrupt_every_part_and_their_update_is_for_all_present_pages(story):
+    story.play(60, failing(1), down("api"))
+    story.publish("We are on it")
+    assert (story.page("acme").state, story.times("acme")) == ("disrupted", [(20, None)])
+    story.restart(SERVICES, status_pages=PAGES | {"cedar": {"services": "api/cedar"}})
+    story.play(90)
+    assert story.showing("on it") == ["/status", "acme", "birch"]
+    assert (story.page("cedar").state, story.times("cedar")) == ("operational", [(20, 80)])
+    assert not story.content("acme").open_alerts
+
+
+def test_an_update_about_parts_goes_only_where_it_is_sent(story):
+    story.play(60, BIRCH_FAILS)
+    addressees = story.addressees()
+    assert addressees.must_choose
+    assert [choice.name for choice in addressees.choices] == ["api/birch", "api", "/status", "api/acme"]
+    assert addressees.unknown(["api/brich", "api/birch", "db"]) == ["api/brich", "db"]
+    story.publish("first", "/status")
+    story.publish("second", "api")
+    assert (story.showing("first"), story.showing("second")) == (["/status"], ["/status", "acme", "birch"])
+    (entry,) = story.page("acme").incidents
+    assert (second_of(entry.started_at), entry.outages) == (80, ())
+
+
+def test_with_only_the_main_page_an_update_needs_no_choice_and_is_in_no_tenants_report():
+    story = _Story(pages={})
+    story.play(60, BIRCH_FAILS)
+    story.publish("Birch's shard")
+    (update,) = story.stored[story.incident_id].public_updates
+    assert story.showing("shard") == ["/status"]
+    assert (is_in_report(update, "api"), is_in_report(update, "api/acme")) == (True, False)
+
+
+def test_a_window_on_one_tenant_covers_only_that_tenant(story):
+    story.plan(600, scope={"service": "api", "table": "api/birch"})
+    story.play(60, BIRCH_FAILS)
+    story.play(60, lambda stream: stream.part in ("acme", "birch"))
+    assert (story.page("birch").state, story.times("birch")) == ("maintenance", [])
+    assert (story.page("acme").state, story.times("acme")) == ("disrupted", [(80, None)])
+
+
+def test_work_on_a_needed_service_is_announced_only_with_a_public_message(story):
+    story.plan(60, after=600, scope={"service": "db"})
+    story.plan(60, after=900, scope={"service": "db"}, public_message="Upgrade")
+    assert [(each.message, each.services) for each in story.page("acme").maintenance] == [("Upgrade", ("api/acme",))]
+
+
+def test_an_idle_tenant_is_not_operational_while_all_requests_fail(story):
+    del story.per_second["acme"]
+    story.play(60, failing(1))
+    assert (story.page("acme").state, story.page("birch").state) == ("degraded", "disrupted")
+
+
+def test_a_part_has_no_figure_before_the_ledger_is_read(story):
+    services = story.summary("api/acme", "api/birch").services
+    assert [(each.title, each.uptime) for each in services] == [("API (acme)", None), ("API (birch)", None)]
