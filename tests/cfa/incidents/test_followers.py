@@ -64,7 +64,7 @@ def test_a_service_that_nobody_probes_covers_nothing(last_result):
 
 def test_a_follower_shows_the_message_and_its_downtime_is_planned():
     story = planned(exclude=True, needs={"shop": ["db"]}, public_message="Upgrade")
-    assert not story.summary("shop").maintenance
+    assert [each.message for each in story.summary("shop").maintenance] == ["Upgrade"]
     run(story, 100, db=(30, 130), shop=(30, 140))
     assert story.states() == {"db": "maintenance", "api": "operational", "shop": "maintenance"}
     assert [(each.services, each.message) for each in story.summary("shop").maintenance] == [(("shop",), "Upgrade")]
