@@ -59,6 +59,11 @@ class StatusPageApi:
         page = self._pages.get(request.query["page"]) if "page" in request.query else main_page(names)
         if page is None:
             raise web.HTTPNotFound(text="there is no such status page; see GET /v1/status-pages")
+        # A visitor chooses a badge's name, and must not learn which names arrive in metrics.
+        if "configured" in request.query:
+            situation = await self.situation()
+            if not set(names) <= set(situation.configured_services()):
+                raise web.HTTPNotFound(text="there is no such configured service")
         content = await self.content(page)
         return json_response(content.summary)
 

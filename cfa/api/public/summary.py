@@ -26,7 +26,7 @@ ENDED_NOTICE_SECONDS = 7 * 86_400.0
 
 
 class PageContent(NamedTuple):
-    """What a page shows, and the public ids of the incidents whose alert has not ended.
+    """The summary of a page, and the public ids of the incidents whose alert has not ended.
 
     The page calls an incident resolved as soon as its services work. The alert ends once that has lasted.
     """
