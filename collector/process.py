@@ -126,6 +126,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     writer.status.on_stored.append(confirmations.on_stored)
     totals_collector = TotalsCollector() if config.expose_merged else None
     if totals_collector is not None:
+        totals_collector.totals.set_published_parts(config.published_parts)
         writer.status.on_stored.append(totals_collector.record)
     targets, tasks = _build_scraping(config, ports, writer, metrics)
     tasks += [counters.run, customers.run, reader.keep_parts_rolled_up]
@@ -227,7 +228,14 @@ def _build_remote_write_senders(
     metrics = RemoteWriteMetrics(registry)
     return [
         RemoteWriteSender(
-            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, metrics=metrics, clock=clock
+            receiver,
+            folder=config.data_dir,
+            ledger=ledger,
+            reader=reader,
+            writer=writer,
+            metrics=metrics,
+            published_parts=config.published_parts,
+            clock=clock,
         ).run
         for receiver in config.remote_write
     ]

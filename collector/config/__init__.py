@@ -75,6 +75,8 @@ class CollectorConfig(BaseModel):
     )
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
+    published_parts: SkipJsonSchema[tuple[str, ...]] = ()
+    """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
     token_file: TokenFile | None = Field(
         None,
         description="The file with the bearer token that clients must present to write or read. If unset, only "

@@ -30,12 +30,14 @@ class ExportPosition(msgspec.Struct, frozen=True, kw_only=True):
     """A receiver's progress.
 
     ``told`` is the last frame that the receiver accepted. ``sending`` holds the frames in flight. ``hosts`` maps each
-    host to its latest health report, as (is untrusted, time).
+    host to its latest health report, as (is untrusted, time). ``published_parts`` are those with which the frames in
+    flight were packed.
     """
 
     told: Frame
     sending: tuple[Frame, ...] = ()
     hosts: dict[str, tuple[bool, float]] = {}
+    published_parts: tuple[str, ...] = ()
 
 
 class PositionFile:
@@ -69,9 +71,9 @@ class PositionFile:
                 totals.missed[tuple(json.loads(key))] = int(numbers)
         return totals
 
-    def mark_sending(self, frames: tuple[Frame, ...]) -> None:
+    def mark_sending(self, frames: tuple[Frame, ...], published_parts: tuple[str, ...]) -> None:
         """Record the frames that are about to be sent."""
-        self._write(msgspec.structs.replace(self.position, sending=frames))
+        self._write(msgspec.structs.replace(self.position, sending=frames, published_parts=published_parts))
 
     def skip_to(self, cursor: int) -> None:
         """Continue after ``cursor``, abandoning any frames in flight."""

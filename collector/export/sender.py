@@ -123,6 +123,7 @@ class RemoteWriteSender:
         reader: LedgerReader,
         writer: LedgerWriter,
         metrics: RemoteWriteMetrics,
+        published_parts: tuple[str, ...],
         clock: Callable[[], float] = time.time,
     ) -> None:
         """Create the sender.
@@ -132,6 +133,7 @@ class RemoteWriteSender:
         """
         self._labels = {"collector": ledger, **config.labels}
         self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, metrics, clock
+        self._published_parts = published_parts
         start = 0 if config.backfill else writer.status.newest
         self._position_file = PositionFile(folder / "remote_write" / f"{config.name}.db", start=start)
         self._packer = self._new_packer()
@@ -236,7 +238,10 @@ class RemoteWriteSender:
     ) -> tuple[list[WriteBatch], ChangedKeys]:
         """Record the frames on disk before anything is sent, then pack them into batches."""
         if not self._position_file.position.sending:
-            self._position_file.mark_sending(frames)
+            self._position_file.mark_sending(frames, self._published_parts)
+        # Frames that are sent again after a reload must have the same values. If `other` fell below what the receiver
+        # already has, Prometheus would take that for a reset, and count its whole total once more.
+        self._packer.totals.set_published_parts(self._position_file.position.published_parts)
         return self._packer.pack(last_sent, frames, entries)
 
     async def _send_all(self, client: RemoteWriteClient, batches: list[WriteBatch]) -> None:

@@ -9,6 +9,7 @@ There are no labels for hosts, partitions, routers or storage nodes; only the co
 level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
 together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
 overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in ``service/other``.
+Parts that a status page or a report names are outside both limits.
 """
 
 from collections.abc import Iterable, Iterator
@@ -83,6 +84,13 @@ class ExportTotals:
     cells_max: int = CELLS_MAX
     _cell_of: dict[tuple[Series, bool], Cell] = field(default_factory=dict)
     _part_sums: dict[Series, PartSums] = field(default_factory=dict)
+    _published_tables: frozenset[str] = frozenset()
+    _published_cells: set[Cell] = field(default_factory=set)
+
+    def set_published_parts(self, names: Iterable[str]) -> None:
+        """Give these parts their own cells from now on. What they have added to ``other`` stays there."""
+        self._published_tables = frozenset(map(_truncate, names))
+        self._published_cells = {cell for cell in self.cells if cell[_TABLE] in self._published_tables}
 
     def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
@@ -120,14 +128,17 @@ class ExportTotals:
         self._part_sums.clear()
 
     def _exported_parts(self, sums: PartSums) -> set[str]:
-        """Return the parts that have a cell already, and as many others as there is room for."""
+        """Return the parts that are published or have a cell already, and as many others as there is room for."""
         prefix = f"{sums.series.table}/"
         of_source = (cell[_TABLE] for cell in self.cells if cell[_VANTAGE] == sums.series.vantage)
         tables = {table for table in of_source if table.startswith(prefix)} - {prefix + traffic.OTHER}
+        tables -= self._published_tables
         exported = set()
         for part in sorted(sums.parts - {traffic.OTHER}):
             table = _truncate(prefix + part)
-            if table in tables or len(tables) < traffic.DEFAULT_PARTS_MAX:
+            if table in self._published_tables:
+                exported.add(part)
+            elif table in tables or len(tables) < traffic.DEFAULT_PARTS_MAX:
                 tables.add(table)
                 exported.add(part)
         return exported
@@ -154,7 +165,10 @@ class ExportTotals:
         cell = self._cell_of.get(cache_key)
         if cell is None:
             cell = cell_of(series, recused=recused)
-            if cell not in self.cells and len(self.cells) >= self.cells_max:
+            is_full = len(self.cells) - len(self._published_cells) >= self.cells_max
+            if cell[_TABLE] in self._published_tables:
+                self._published_cells.add(cell)
+            elif is_full and cell not in self.cells:
                 self.overflow += 1
                 return (series.level.value, series.vantage.value, OTHER, OTHER, "", "", OTHER, _flag(recused))
             if len(self._cell_of) >= 20 * self.cells_max:

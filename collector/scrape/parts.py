@@ -5,7 +5,7 @@ part in its ``table`` column as ``service/part``. For example, with ``part: rout
 with the label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -15,6 +15,7 @@ from collector.ingest.shape import TEXT_LENGTH_MAX
 from collector.scrape.exposition import labels_of
 from collector.scrape.metrics_page import parse_number, samples_max
 from fivenines_core.model.part_name import part_name
+from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
@@ -34,13 +35,15 @@ class Meaning:
 class ServiceComponents:
     """The parts of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit.
 
-    ``meaning_of`` returns the :class:`Meaning` of a sample's labels, which it parses only once.
+    ``meaning_of`` returns the :class:`Meaning` of a sample's labels, which it parses only once. The
+    ``published_parts`` are always counted by name, and take no room from the others.
     """
 
-    def __init__(self, counters: ServiceCounters) -> None:
+    def __init__(self, counters: ServiceCounters, published_parts: Iterable[str] = ()) -> None:
         self._config = counters
         self._bad_matchers = parse_matchers(counters.bad)
         self._excluded_matchers = parse_matchers(counters.excluded or "")
+        self._published = {part_of(name) for name in published_parts if owner_of(name) == counters.service}
         self._known: set[str] = set()
         self.overflowed = 0
         self.meaning_of = lru_cache(maxsize=2 * samples_max(counters))(self._interpret)
@@ -70,7 +73,7 @@ class ServiceComponents:
     def _interpret(self, sample: str) -> Meaning:
         labels = labels_of(sample)
         part = self._part(labels)
-        is_admitted = part == OTHER or self._admit(part)
+        is_admitted = part == OTHER or part in self._published or self._admit(part)
         return Meaning(
             part=part if is_admitted else OTHER,
             is_beyond_limit=not is_admitted,

@@ -68,7 +68,9 @@ class Scraper:
         """Each target's last Date header, and the time at which it first had that value."""
         self._warnings: set[tuple[str, str]] = set()
         self._gaps = ScrapeGaps()
-        components_per_service = [ServiceComponents(counters) for counters in config.service_counters]
+        components_per_service = [
+            ServiceComponents(counters, config.published_parts) for counters in config.service_counters
+        ]
         metrics.parts_overflowed.set_function(
             lambda: sum(components.overflowed for components in components_per_service)
         )
