@@ -39,14 +39,15 @@ from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
-from fivenines.config.status_pages import PageName, PageSettings, page_problems
+from fivenines.config.status_pages import PageName, PageSettings, page_problems, page_warnings, published_parts
+from fivenines.config.status_url import StatusUrl, status_url_warnings
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.text_file import read_text_file
-from fivenines_core.io.validation_errors import explain_errors, format_error_list
-from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.io.validation_errors import explain_errors, format_error_list, locate
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import with_units
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.masking import Secret, register_secrets
@@ -113,7 +114,7 @@ class Config(Watched):
     status_pages: dict[PageName, PageSettings] = Field(
         {}, description="A status page for each customer, by name. Each is served at /status/for/NAME."
     )
-    status_url: Url | None = Field(
+    status_url: Annotated[StatusUrl | None, NeededBy.STATUS_PAGES] = Field(
         None,
         description="The address at which customers reach the status pages, such as https://status.example.org. "
         "With a mail server, it lets them subscribe.",
@@ -149,11 +150,15 @@ class Config(Watched):
         return self.model_copy(update=sections).with_status_pages(inventory.renames)
 
     def with_status_pages(self, renames: Renames) -> Self:
-        """Return a copy in which the console and the alarm engine have the status pages."""
+        """Return a copy in which the console and the alarm engine have the status pages, and the collector their parts."""
         pages = tuple(settings.page(name, renames) for name, settings in self.status_pages.items())
         console = self.console.model_copy(update={"customer_pages": pages})
-        cfa = self.cfa.model_copy(update={"status_pages": console.status_pages, "status_url": self.status_url})
-        return self.model_copy(update={"console": console, "cfa": cfa})
+        # Only the console shows logos, so a new one need not restart the alarm engine.
+        without_logos = tuple(replace(page, logo_file=None) for page in console.status_pages)
+        cfa = self.cfa.model_copy(update={"status_pages": without_logos, "status_url": self.status_url})
+        console = console.model_copy(update={"has_subscriptions": cfa.has_subscriptions})
+        collector = self.collector.model_copy(update={"published_parts": published_parts(cfa, renames)})
+        return self.model_copy(update={"console": console, "cfa": cfa, "collector": collector})
 
     def shares(self, inventory: Inventory) -> Shares:
         """Return the locations' shares of the checks."""
@@ -230,6 +235,7 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     misfits = [*misfit_settings(source.tree, config.cfa, config.console.public_services)]
     misfits += unrouted_services(source.tree, config.cfa) if config.services else ()
+    misfits += _status_page_warnings(config, source.tree)
     config._origin = source.origin(
         [*doubts(source.tree, shape_of(Config), config.cfa), *misfits, *_openslo_warnings(config)]
     )
@@ -274,6 +280,13 @@ def _openslo_warnings(config: Config) -> list[str]:
     from cfa.config.openslo import annotation_warnings  # noqa: PLC0415
 
     return [warning for file in files for warning in annotation_warnings(read_config_text(file), str(file))]
+
+
+def _status_page_warnings(config: Config, tree: Node) -> Iterator[str]:
+    of_pages = page_warnings(config.status_pages, config.console.public_services, config.cfa.inventory)
+    for place, message in (*of_pages, *status_url_warnings(config.cfa, tree)):
+        path, node, _ = locate(place, tree)
+        yield node.message(path, message)
 
 
 def _location_warnings(config: Config) -> tuple[str, ...]:

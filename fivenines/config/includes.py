@@ -1,7 +1,7 @@
 """Read the files that ``include`` names, and merge them into one tree (shell).
 
-Mappings are merged key by key and lists are joined. No file overrides another: a service or a value that two files
-define is an error. Top-level keys that begin with ``x-`` only hold anchors, and are dropped.
+Mappings are merged key by key and lists are joined. No file overrides another: a service, a status page or a value that
+two files define is an error. Top-level keys that begin with ``x-`` only hold anchors, and are dropped.
 """
 
 import glob
@@ -18,6 +18,8 @@ from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import expand_home
 
 EXTENSION_PREFIX = "x-"
+_DEFINED_ONCE: dict[KeyPath, str] = {("services",): "service", ("status_pages",): "status page"}
+"""The sections whose entries are never merged. Two pages that were merged would show each customer the other's parts."""
 
 
 class Includes:
@@ -92,12 +94,12 @@ def _merge(first: Node, second: Node, path: KeyPath) -> Node:
             values[key], lines[key] = new, second.key_lines[key]
         elif new.is_null:
             continue
-        elif is_notify or (path != ("services",) and type(old.value) is type(new.value) is list):
+        elif is_notify or (path not in _DEFINED_ONCE and type(old.value) is type(new.value) is list):
             values[key] = replace(old, value=old.as_list() + new.as_list())
-        elif path != ("services",) and type(old.value) is type(new.value) is dict:
+        elif path not in _DEFINED_ONCE and type(old.value) is type(new.value) is dict:
             values[key] = _merge(old, new, at)
         else:
-            what = f"the service {key}" if path == ("services",) else ".".join(map(str, at))
+            what = f"the {_DEFINED_ONCE[path]} {key}" if path in _DEFINED_ONCE else ".".join(map(str, at))
             problem = f"{what} is already defined at {old.file}:{lines[key]}; keep one of the two"
             raise FileError(new.file, second.key_lines[key], problem)
     return replace(first, value=values, key_lines=lines)

@@ -66,6 +66,8 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
     changes: dict[str, Any] = {
         "state_dir": config.state_dir / "regions" / name,
         "cluster": config.cluster.in_region(name),
+        "status_pages": {},  # the services that they name are only watched in the first region
+        "status_url": None,
         "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
         "canary.admin_ports": {zone: port + port_offset for zone, port in _canary_ports(config).items()},
         "collector.customers.csm_port": 0 if csm_port == 0 else (csm_port or CSM_PORT) + number,

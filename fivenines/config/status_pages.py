@@ -1,38 +1,75 @@
 """Parse ``status_pages``, and check the services and parts that they name (pure)."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field, Tag
 
+from cfa.config import CfaConfig
+from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines.config.misfits import unknown_service
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.settings import File, Public
-from fivenines_core.model.status_page import ServiceGroup, StatusPage, is_part
+from fivenines_core.model.settings import File, Holds, NeededBy, Public
+from fivenines_core.model.status_page import ServiceGroup, StatusPage, is_part, parts_on
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.service_points import MAX_SERVICES
 from fivenines_core.wire.traffic import OTHER
 
+_NO_HEADING = ""
+
 
 def _check_name(name: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}", name):
-        raise ValueError("a page's name is part of its address; use up to 100 letters, digits, '.', '_' and '-'")
+        raise ValueError(
+            "a page's name is part of its address; write up to 100 letters (A-Z, a-z), digits and . _ -, "
+            "beginning with a letter or digit, and put the customer's name into title"
+        )
     return name
 
 
-def _accept_one(value: Any) -> Any:
-    return [value] if isinstance(value, str) else value
+def _split_at_commas(value: Any) -> Any:
+    """Turn ``api/acme, shop`` into a list. The entries of a list stay whole, as a tenant's name may have a comma."""
+    if not isinstance(value, str):
+        return value
+    return [name.strip() for name in value.split(",") if name.strip()]
+
+
+def _on_one_line(title: str) -> str:
+    """Remove line breaks, because the title is also in the subjects of mails."""
+    if not title.strip():
+        raise ValueError("it is empty; write a title such as Status for Acme, or remove it")
+    return " ".join(title.split())
+
+
+def _form_of(value: Any) -> str:
+    return "with headings" if isinstance(value, dict) else "without headings"
 
 
 PageName = Annotated[str, AfterValidator(_check_name)]
 _Names = Annotated[
-    tuple[Public, ...], Field(min_length=1), BeforeValidator(_accept_one, json_schema_input_type=Public | list[Public])
+    tuple[str, ...], Field(min_length=1), BeforeValidator(_split_at_commas, json_schema_input_type=str | list[str])
 ]
+_Headings = Annotated[dict[str, _Names], Field(min_length=1), Tag("with headings")]
+_Entry = Annotated[Annotated[str, Tag("without headings")] | _Headings, Discriminator(_form_of)]
+_Entries = Annotated[
+    tuple[_Entry, ...],
+    Field(min_length=1),
+    BeforeValidator(_split_at_commas, json_schema_input_type=str | list[_Entry]),
+    Tag("without headings"),
+]
+
+
+class WrittenName(NamedTuple):
+    """A service or part as a page lists it. ``place`` has its keys within the page's settings."""
+
+    name: str
+    heading: str
+    place: KeyPath
 
 
 class PageSettings(BaseModel):
@@ -40,43 +77,89 @@ class PageSettings(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    title: Public = Field("Service status", description="The heading of the page.")
-    logo_file: Annotated[Path, File.LOGO] | None = Field(
+    title: Annotated[Public, AfterValidator(_on_one_line), NeededBy.STATUS_PAGES] = Field(
+        "Service status", description="The heading of the page."
+    )
+    logo_file: Annotated[Path, File.LOGO, NeededBy.CONSOLE] | None = Field(
         None, description="A logo: a PNG, JPEG, WebP or SVG file of up to 1 MB."
     )
-    services: Annotated[
-        Annotated[_Names, Tag("list")] | Annotated[dict[str, _Names], Field(min_length=1), Tag("headings")],
-        Discriminator(lambda value: "headings" if isinstance(value, dict) else "list"),
-    ] = Field(
+    services: Annotated[_Entries | _Headings, Discriminator(_form_of), Holds.PUBLIC] = Field(
         description="The services and parts that the page shows, such as [api/acme, shop], or such a list under each "
         "heading."
     )
 
-    @property
-    def by_heading(self) -> dict[str, tuple[str, ...]]:
-        """The names as they are written. A plain list has the empty heading."""
-        return self.services if isinstance(self.services, dict) else {"": self.services}
+    def written_names(self) -> Iterator[WrittenName]:
+        """Yield its services and parts in the order of the file."""
+        if isinstance(self.services, dict):
+            yield from _under_headings(self.services, ("services",))
+            return
+        for index, entry in enumerate(self.services):
+            if isinstance(entry, dict):
+                yield from _under_headings(entry, ("services", index))
+            else:
+                yield WrittenName(entry, _NO_HEADING, ("services", index))
 
     def page(self, name: str, renames: Renames) -> StatusPage:
         """Return the page, with the current names of its services."""
-        groups = []
-        for heading, written in self.by_heading.items():
-            names = dict.fromkeys(renames.name(counted_form(each)) for each in written)
-            groups.append(ServiceGroup(heading, tuple(names)))
-        return StatusPage(name=name, title=self.title, groups=tuple(groups), logo_file=self.logo_file)
+        # Names without a heading come first, or they would seem to belong to the heading above them.
+        by_heading: dict[str, list[str]] = {_NO_HEADING: []}
+        for written in self.written_names():
+            names = by_heading.setdefault(written.heading, [])
+            current = renames.name(counted_form(written.name))
+            if current not in names:
+                names.append(current)
+        groups = tuple(ServiceGroup(heading, tuple(names)) for heading, names in by_heading.items() if names)
+        return StatusPage(name=name, title=self.title, groups=groups, logo_file=self.logo_file)
+
+
+def _under_headings(headings: Mapping[str, Iterable[str]], place: KeyPath) -> Iterator[WrittenName]:
+    for heading, names in headings.items():
+        for index, name in enumerate(names):
+            yield WrittenName(name, heading, (*place, heading, index))
+
+
+def published_parts(cfa: CfaConfig, renames: Renames) -> tuple[str, ...]:
+    """Return the parts that pages and reports name. They are sorted, so that a new order restarts no collector."""
+    reported = {renames.name(counted_form(name)) for report in cfa.all_reports for name in report.only if is_part(name)}
+    return tuple(sorted(parts_on(cfa.status_pages) | reported))
 
 
 def page_problems(pages: Mapping[str, PageSettings], inventory: Inventory) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each name that a page cannot show."""
     for page, settings in pages.items():
-        place = ("status_pages", page, "services")
-        if sum(map(len, settings.by_heading.values())) > MAX_SERVICES:
-            yield place, f"a page shows up to {MAX_SERVICES} services; divide them among several pages"
-        for heading, names in settings.by_heading.items():
-            under_heading = (*place, heading) if heading else place
-            for index, name in enumerate(names):
-                if problem := name_problem(inventory.renames.name(name), inventory):
-                    yield (*under_heading, index), problem
+        place = ("status_pages", page)
+        if len({written.name for written in settings.written_names()}) > MAX_SERVICES:
+            yield (*place, "services"), f"a page shows up to {MAX_SERVICES} services; divide them among several pages"
+        for written in settings.written_names():
+            if problem := name_problem(inventory.renames.name(written.name), inventory):
+                yield (*place, *written.place), problem
+
+
+def page_warnings(
+    pages: Mapping[str, PageSettings], public_services: Iterable[str], inventory: Inventory
+) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each part that will probably never have a request."""
+    for page, settings in pages.items():
+        for written in settings.written_names():
+            if doubt := _part_doubt(written.name, inventory):
+                yield ("status_pages", page, *written.place), doubt
+    for index, name in enumerate(public_services):
+        if owner_of(name) not in inventory.services:
+            continue  # misfit_settings warns of it
+        if doubt := name_problem(name, inventory) or _part_doubt(name, inventory):
+            yield ("console", "public_services", index), doubt
+
+
+def _part_doubt(name: str, inventory: Inventory) -> str | None:
+    if not is_part(name):
+        return None
+    part = part_of(name)
+    if part != part.strip():
+        return f"this is read as the part {part!r}; remove the blank"
+    further_words = re.split(r"[,;\s]+", part)[1:]
+    if any(owner_of(word) in inventory.services for word in further_words):
+        return f"this is read as the one part {part!r}; for several names, write a list: [first, second]"
+    return None
 
 
 def name_problem(name: str, inventory: Inventory) -> str | None:
@@ -90,6 +173,9 @@ def name_problem(name: str, inventory: Inventory) -> str | None:
         return f"{service} has no parts; set part under its counters or its clients, or write {service} alone"
     if not part_of(name):
         return f"name a part after the slash, such as {service}/acme, or write {service} alone"
-    if part_of(name) == OTHER:
+    counted = counted_form(name)
+    if len(counted) > TEXT_LENGTH_MAX or not counted.isprintable():
+        return f"this part cannot be counted by name; write up to {TEXT_LENGTH_MAX} printable characters on one line"
+    if part_of(counted) == OTHER:
         return f"{name} is the sum of all requests that belong to no named part; name one customer's part"
     return None

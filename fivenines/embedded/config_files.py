@@ -21,7 +21,7 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.model.settings import NeededBy, fields_with, walk
+from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
 
 SECTIONS = tuple(
     name
@@ -106,7 +106,7 @@ def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tup
         lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
     elsewhere = _probed_elsewhere(config)
     for section in SECTIONS:
-        for setting in walk(getattr(config, section), section):
+        for setting in _settings_of(config, section):
             setting_key, _, name, value = setting
             key, bad_value = setting_key, value
             is_unknown = config.origin.unset and is_stand_in(str(value))
@@ -129,6 +129,14 @@ def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tup
             lines = lines_by_value.get(Path(bad_value), {key: config.origin.tree})
             key = key if key in lines else next(iter(lines))  # it may be written under services or notify
             yield setting_key, without_secrets(f"{lines[key].file}:{lines[key].line}: {key}: {problem}")
+
+
+def _settings_of(config: Config, section: str) -> Iterator[Setting]:
+    """Yield the settings of a section. The status pages count as the console's, because it reads their logos."""
+    yield from walk(getattr(config, section), section)
+    if section == "console":
+        for name, page in config.status_pages.items():
+            yield from walk(page, f"status_pages.{name}")
 
 
 def _probed_elsewhere(config: Config) -> set[str]:

@@ -44,6 +44,8 @@ logger = logging.getLogger("fivenines")
 
 REGISTRY_POLL_SECONDS = 0.25
 REGISTRY_RETRY_SECONDS = 30.0
+_SHARED_KEYS = ("state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url")
+"""The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
 """The section of each component that works from memory while it cannot store."""
 
@@ -247,7 +249,7 @@ class Reloader:
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
-            {"state_dir", "time_zone", "defaults", "services", "notify", "teams", *own_sections, *runner.followed},
+            {*_SHARED_KEYS, *own_sections, *runner.followed},
         )
         problems = [
             f"{place_of(new_config, key)}: {key} cannot change while running; restart for it"

@@ -102,6 +102,7 @@ class NeededBy(Mark):
     COLLECTOR = ("collector", "gateway", COMMANDS)
     GATEWAY = ("gateway", COMMANDS)
     CONSOLE = ("console", "gateway", COMMANDS)
+    STATUS_PAGES = ("cfa", "console", COMMANDS)
     CLUSTER = ("cluster", "gateway", COMMANDS)
     TRAFFIC = ("traffic", "gateway", COMMANDS)
 

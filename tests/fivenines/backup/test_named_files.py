@@ -17,6 +17,7 @@ SECRET = "hush" * 8
 HOST, URL = "127.0.0.1", "https://127.0.0.1:9/"
 MARKS = {*File, Holds.SECRET, Holds.SECRET_URL} - {File.NONE}
 LOGINS = ("token_file", "password_file", "token", "password")
+LOGO = '<svg xmlns="http://www.w3.org/2000/svg"/>'
 OPENSLO = """apiVersion: openslo/v1
 kind: SLO
 metadata: {name: orders}
@@ -110,6 +111,7 @@ def shorthand(fill):
             "code": {"checks": [{"python": fill.file("async def probe(context): pass", ".py") + ":probe"}]},
         },
         "report": {"to": {"mail": fill("SmtpConfig", to="boss@example.org", username="me", security="tls")}},
+        "status_pages": {"acme": fill("PageSettings", services="shop", logo_file=fill.file(LOGO, ".svg"))},
         "teams": {"db": {"notify": {"slack": fill.file(URL + SECRET)}}},
         "notify": [
             fill("Notice", only=("slack",), slack=fill.file(URL + SECRET)),
@@ -158,7 +160,7 @@ def sections(fill):
         "console": fill(
             "ConsoleConfig",
             login=fill("ProxyLogin", user_header="X-User", trusted_proxies=[HOST]),
-            status_logo_file=fill.file('<svg xmlns="http://www.w3.org/2000/svg"/>', ".svg"),
+            status_logo_file=fill.file(LOGO, ".svg"),
         ),
         "cluster": fill(
             "ClusterConfig", archive=fill("ArchiveConfig"), credentials=[fill("Credential", access_key_id="me")]
