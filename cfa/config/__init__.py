@@ -14,7 +14,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from cfa.config.alerts import Alerts
 from cfa.config.burn_rates import Rule, parse
-from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, check_names
+from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, SmtpConfig, check_names
 from cfa.config.fire_drill import FireDrill
 from cfa.config.jobs import JobSettings
 from cfa.config.mitigation import MitigationConfig
@@ -336,6 +336,18 @@ class CfaConfig(Frozen):
     def has_customer_pages(self) -> bool:
         """True if there are status pages besides the main one."""
         return len(self.status_pages) > 1
+
+    @property
+    def mail_server(self) -> SmtpConfig | None:
+        """The server of the first mail destination, or else the first that a report names."""
+        servers = [destination.smtp for destination in self.destinations]
+        servers += [receiver.smtp for report in self.all_reports for receiver in report.to]
+        return next(filter(None, servers), None)
+
+    @property
+    def has_subscriptions(self) -> bool:
+        """True if visitors can subscribe by mail to the status pages that are open."""
+        return self.status_url is not None and self.mail_server is not None
 
     def status_page_url(self, page: StatusPage) -> str:
         """Return a page's address for customers. ``status_url`` may be written with or without its ``/status``."""
