@@ -12,6 +12,9 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
 from fivenines_core.model.status_page import StatusPage, main_page
 
+INTERNAL_STATUS_PATH = "/internal/status"
+"""The main status page behind the console's login. A proxy may let anybody reach ``/status``, so it names no user there."""
+
 
 class Frozen(BaseModel):
     """Base class for settings: immutable, and unknown keys are rejected."""
@@ -75,6 +78,8 @@ class ConsoleConfig(Frozen):
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()
     """It is derived from ``status_pages``."""
+    has_subscriptions: SkipJsonSchema[bool] = False
+    """True if visitors can subscribe to the open status pages. It is derived from the mail server and ``status_url``."""
     public_services: tuple[str, ...] = Field(
         (),
         max_length=100,
@@ -93,6 +98,11 @@ class ConsoleConfig(Frozen):
         """The main page, and then those of customers."""
         main = replace(main_page(self.published), title=self.status_title, logo_file=self.status_logo_file)
         return (main, *self.customer_pages)
+
+    @property
+    def main_status_path(self) -> str:
+        """The path at which the console's users can read the main status page."""
+        return INTERNAL_STATUS_PATH if self.login and not self.public_services else "/status"
 
 
 class GrafanaConfig(Frozen):

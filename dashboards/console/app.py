@@ -23,7 +23,7 @@ from dashboards.console.pings import PingRoutes
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
 from dashboards.console.visitors import Visitors
-from dashboards.status.routes import StatusPage
+from dashboards.status.routes import StatusRoutes
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.listener import ListenerOptions, listening
@@ -85,7 +85,8 @@ class Console:
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
         PartPages(self._engine, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
-        StatusPage(self._config, self._engine.get).add_routes(app.router)
+        status_routes = StatusRoutes(self._config, self._engine.get)
+        status_routes.add_routes(app)
         self._links.add_routes(app.router)
         ActionRoutes(self._engine, self._visitors, renderer.clear_cache).add_routes(app.router)
         PingRoutes(self._engine).add_routes(app.router)

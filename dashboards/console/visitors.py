@@ -10,6 +10,7 @@ from aiohttp import web
 from dashboards.config import ConsoleConfig
 from dashboards.console.engine_client import AlarmEngineClient
 from dashboards.console.extension import Extension
+from dashboards.status.routes import is_for_customer_page
 from fivenines_core.io.access import AccessPolicy, presented_token
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
@@ -77,7 +78,8 @@ class Visitors:
     async def may_read(self, request: web.Request) -> bool:
         """Return whether a request may see its page."""
         config, section = self._config, _section(request)
-        is_published = section in OPEN_SECTIONS or (section == "status" and bool(config.public_services))
+        is_open_status_page = is_for_customer_page(request) or (section == "status" and bool(config.public_services))
+        is_published = section in OPEN_SECTIONS or is_open_status_page
         if self.proxy_user(request) or is_published or request.path in self._access.public:
             return True
         if self._access.may_read(request) and (config.read_token_file or not config.private):

@@ -1,1 +1,1 @@
-"""The public status page: HTML, JSON, an Atom feed and badges, all under ``/status``."""
+"""The public status pages: HTML, JSON, an Atom feed and badges, all under ``/status``."""

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from xml.etree.ElementTree import Element, SubElement, tostring
 
 from dashboards.status.wording import STATES, Wording, printable
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 from fivenines_core.wire.public_status import Summary
 
 FILE_NAME = "feed.atom"
@@ -24,11 +25,17 @@ class _Entry(NamedTuple):
     paragraphs: Sequence[str]
 
 
-def atom_feed(summary: Summary, region: str | None) -> bytes:
+def feed_id(page: StatusPage, region: str | None) -> str:
+    """Return the id of a page's feed. Customers' pages may share a title, so their ids follow their paths."""
+    key = page.title if page.name == MAIN_PAGE else page.path
+    return uuid.uuid5(uuid.NAMESPACE_URL, f"fivenines:{region or ''}:{key}").urn
+
+
+def atom_feed(summary: Summary, own_id: str) -> bytes:
     """Return the feed. It changes only when an entry does; an empty one is dated at the start of the day."""
     entries = sorted(_entries(summary), reverse=True)
     feed = Element("feed", xmlns="http://www.w3.org/2005/Atom")
-    _add(feed, "id", uuid.uuid5(uuid.NAMESPACE_URL, f"fivenines:{region or ''}:{summary.title}").urn)
+    _add(feed, "id", own_id)
     _add(feed, "title", summary.title)
     _add(
         feed, "updated", (entries[0].updated if entries else summary.at.replace(hour=0, minute=0, second=0)).isoformat()

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from dashboards.status import wording
 from dashboards.status.source import Snapshot
 from fivenines_core.model.formatting import percent
-from fivenines_core.wire.public_status import Service
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
+from fivenines_core.wire.public_status import Service, Summary
 
 if TYPE_CHECKING:
     import jinja2
@@ -31,11 +32,11 @@ def _templates() -> "jinja2.Environment":
     return templates
 
 
-def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
-    """Render the page. ``folder`` is the relative address of ``/status/``, with which all links start."""
+def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: bool, has_subscriptions: bool) -> bytes:
+    """Render a page. ``folder`` is the relative address of its own path, with which all links start."""
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state == "resolved"]
-    page = (
+    html = (
         _templates()
         .get_template("page.html")
         .render(
@@ -44,6 +45,9 @@ def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
             say=wording.Wording(summary),
             folder=folder,
             has_logo=has_logo,
+            has_subscriptions=has_subscriptions,
+            is_for_customer=page.name != MAIN_PAGE,
+            groups=_services_by_heading(page, summary),
             notices=[notice for notice in summary.notices if notice.ended_at is None],
             ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
             recent=past[:PAST_INCIDENTS_SHOWN],
@@ -51,7 +55,23 @@ def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
             windows=[window for window in summary.maintenance if window.state in ("in_progress", "scheduled")],
         )
     )
-    return wording.printable(page).encode()
+    return wording.printable(html).encode()
+
+
+def _services_by_heading(page: StatusPage, summary: Summary) -> dict[str, list[Service]]:
+    """Group the services. Those without a heading come last, such as one that only the alarm engine knows of yet."""
+    by_name = {service.name: service for service in summary.services}
+    groups: dict[str, list[Service]] = {}
+    grouped: set[str] = set()
+    for group in page.groups:
+        names = [name for name in group.services if name in by_name]
+        if group.heading and names:
+            groups[group.heading] = [by_name[name] for name in names]
+            grouped.update(names)
+    for service in summary.services:
+        if service.name not in grouped:
+            groups.setdefault("Services", []).append(service)
+    return groups
 
 
 def render_badge(service: Service, kind: str) -> bytes:

@@ -1,9 +1,9 @@
-"""Fetch the status page's summary from the alarm engine, and cache it briefly (shell)."""
+"""Fetch a status page's summary from the alarm engine, and cache it briefly (shell)."""
 
 import asyncio
+import contextlib
 import logging
-import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Protocol
@@ -12,12 +12,18 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
-from dashboards.config import ConsoleConfig
+from dashboards.status.budget import TimeBudget, now
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_part, main_page
 from fivenines_core.wire.public_status import Service, Summary
 
 logger = logging.getLogger("dashboards")
 
-CACHE_SECONDS = 2.0
+REFRESH_SECONDS = 2.0
+"""A visitor who gets a summary of this age starts its refresh in the background."""
+CURRENT_SECONDS = 10.0
+"""The states in a summary of this age are no longer shown, so a visitor waits for the refresh."""
+WAIT_SECONDS = 8.0
+"""The longest wait for a refresh, which may be queued behind those of other pages."""
 TIMEOUT_SECONDS = 4.0
 
 
@@ -48,53 +54,102 @@ class Snapshot:
 
 
 class SummarySource:
-    """The summary of ``console.public_services``, or of all services if that is empty."""
+    """The summary of one page. It is fetched only for visitors, and however many there are, they share one request."""
 
-    def __init__(self, config: ConsoleConfig, fetch: Fetch) -> None:
-        self._config, self._fetch = config, fetch
-        self._public = config.published
-        self._last: Summary | None = None
-        self._refresh: asyncio.Task[Snapshot] | None = None
-        self._refreshed_at = 0.0
+    def __init__(self, page: StatusPage, fetch: Fetch, budget: TimeBudget) -> None:
+        self._page = page
+        self._fetch = fetch
+        self._budget = budget
+        self._snapshot = _without_history(page)
+        self._refreshed_at = float("-inf")
+        self._refreshing: asyncio.Task[None] | None = None
+        self._lookup_lock = asyncio.Lock()
+
+    async def close(self) -> None:
+        """Cancel the refresh that is in progress."""
+        if self._refreshing is not None:
+            self._refreshing.cancel()
+            await asyncio.wait([self._refreshing])
 
     async def snapshot(self) -> Snapshot:
-        """Return the current snapshot. However many visitors there are, they share one request."""
-        if self._refresh is None or (self._refresh.done() and time.monotonic() - self._refreshed_at >= CACHE_SECONDS):
-            self._refresh = asyncio.create_task(self._load())
-        return await asyncio.shield(self._refresh)
+        """Return what to show now."""
+        age = now() - self._refreshed_at
+        if age >= CURRENT_SECONDS:
+            self._snapshot = _outdated(self._snapshot)
+            await asyncio.wait([self._start_refresh()], timeout=WAIT_SECONDS)
+        elif age >= REFRESH_SECONDS:
+            self._start_refresh()
+        return self._snapshot
 
     async def service(self, name: str) -> Service | None:
-        """Return one service, even if it is beyond the page's limit; None if it is not published.
-
-        A former name finds it too, because badges are embedded in other people's pages.
-        """
-        name = self._config.renamed.get(name, name)
-        if self._public and name not in self._public:
+        """Return one service or part, or None if it is not on the page."""
+        may_be_on_page = name in self._page.services if self._page.services else not is_part(name)
+        if not may_be_on_page:
             return None
-        summary = (await self.snapshot()).summary
-        listed = next((service for service in summary.services if service.name == name), None)
-        if listed is None and summary.services_total > len(summary.services) and (own := await self._read([name])):
-            return own.services[0]
-        return listed or Service(name=name, title=name)
+        snapshot = await self.snapshot()
+        summary = snapshot.summary
+        for service in summary.services:
+            if service.name == name:
+                return service
+        if summary.services_total > len(summary.services):
+            return await self._look_up(name)
+        return None if snapshot.has_history else _without_data(name)
 
-    async def _load(self) -> Snapshot:
-        summary = await self._read(self._public)
-        self._refreshed_at = time.monotonic()
-        if summary is not None:
-            self._last = replace(summary, title=self._config.status_title)
-            return Snapshot(self._last, is_current=True)
-        if self._last is not None:
-            services = tuple(replace(service, state="no_data") for service in self._last.services)
-            return Snapshot(replace(self._last, state="no_data", services=services), is_current=False)
-        services = tuple(Service(name=name, title=name) for name in self._public)
-        now = datetime.now(UTC).replace(microsecond=0)
-        empty = Summary(title=self._config.status_title, at=now, services=services, services_total=len(services))
-        return Snapshot(empty, is_current=False, has_history=False)
+    async def _look_up(self, name: str) -> Service:
+        """Fetch a service that is beyond the main page's limit. These queue one at a time, to leave room for pages."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(WAIT_SECONDS), self._lookup_lock:
+                if summary := await self._read(main_page([name])):
+                    return summary.services[0]
+        return _without_data(name)
 
-    async def _read(self, names: Sequence[str]) -> Summary | None:
-        response = await self._fetch(f"/v1/status-page?{urlencode({'service': names}, doseq=True)}", TIMEOUT_SECONDS)
-        try:
-            return msgspec.json.decode(response.body, type=Summary) if response.status == 200 else None
-        except msgspec.DecodeError as error:
-            logger.warning("cannot decode the alarm engine's status page: %s", error)
-            return None
+    def _start_refresh(self) -> asyncio.Task[None]:
+        if self._refreshing is None or self._refreshing.done():
+            self._refreshing = asyncio.create_task(self._refresh())
+        return self._refreshing
+
+    async def _refresh(self) -> None:
+        summary = await self._read(self._page)
+        self._refreshed_at = now()
+        if summary is None:
+            self._snapshot = _outdated(self._snapshot)
+        else:
+            self._snapshot = Snapshot(replace(summary, title=self._page.title), is_current=True)
+
+    async def _read(self, page: StatusPage) -> Summary | None:
+        async with self._budget.turn():
+            with self._budget.spending():
+                return _decode(await self._fetch(_engine_path(page), TIMEOUT_SECONDS))
+
+
+def _engine_path(page: StatusPage) -> str:
+    if page.name == MAIN_PAGE:
+        return "/v1/status-page?" + urlencode({"service": page.services}, doseq=True)
+    return "/v1/status-page?" + urlencode({"page": page.name})
+
+
+def _decode(response: EngineResponse) -> Summary | None:
+    try:
+        return msgspec.json.decode(response.body, type=Summary) if response.status == 200 else None
+    except msgspec.DecodeError as error:
+        logger.warning("cannot decode the alarm engine's status page: %s", error)
+        return None
+
+
+def _outdated(snapshot: Snapshot) -> Snapshot:
+    """Return a snapshot that keeps its history, but says nothing about the present."""
+    if not snapshot.is_current:
+        return snapshot
+    services = tuple(replace(service, state="no_data") for service in snapshot.summary.services)
+    return Snapshot(replace(snapshot.summary, state="no_data", services=services), is_current=False)
+
+
+def _without_history(page: StatusPage) -> Snapshot:
+    services = tuple(map(_without_data, page.services))
+    at = datetime.now(UTC).replace(microsecond=0)
+    summary = Summary(title=page.title, at=at, services=services, services_total=len(services))
+    return Snapshot(summary, is_current=False, has_history=False)
+
+
+def _without_data(name: str) -> Service:
+    return Service(name=name, title=name)

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from dashboards import status
 from dashboards.config import ConsoleConfig
-from dashboards.status.routes import StatusPage
+from dashboards.status.routes import StatusRoutes
 from fivenines_core.io.responses import json_response
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.shell_world import serving
@@ -43,5 +43,5 @@ def draw(file: Path) -> None:
             await page.screenshot(path=file, full_page=True)
 
     logo = Path(status.__file__).parent / "static" / "icon.svg"
-    StatusPage(ConsoleConfig(status_title="Acme status", status_logo_file=logo), fetch).add_routes(app.router)
+    StatusRoutes(ConsoleConfig(status_title="Acme status", status_logo_file=logo), fetch).add_routes(app)
     asyncio.run(screenshot())

@@ -36,7 +36,7 @@ PATHS = ("/status", "/status/", "/status/summary.json", "/status/feed.atom", "/s
 
 @pytest.fixture(autouse=True)
 def no_cache(monkeypatch):
-    monkeypatch.setattr(source, "CACHE_SECONDS", 0.0)
+    monkeypatch.setattr(source, "CURRENT_SECONDS", 0.0)
     monkeypatch.setattr(engine_client, "FRESH_SECONDS", 0.0)
 
 
