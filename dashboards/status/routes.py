@@ -4,6 +4,7 @@ A page links only to relative addresses below its own path, so a proxy can publi
 and prefix.
 """
 
+import asyncio
 from collections.abc import Awaitable, Callable
 
 from aiohttp import web
@@ -19,6 +20,8 @@ from fivenines_core.model.status_page import MAIN_PAGE
 PAGE_PATHS = ("/status", "/status/for/{status_page}", INTERNAL_STATUS_PATH)
 REQUEST_SECONDS = 0.001
 """A generous estimate of the time that it takes to read a request and send a cached response."""
+MAX_REQUESTS = 256
+"""Visitors may keep half of the console's connections busy. Operators and the pings of jobs need the rest."""
 
 SiteHandler = Callable[[Site, web.Request], Awaitable[web.StreamResponse]]
 
@@ -29,6 +32,7 @@ class StatusRoutes:
     def __init__(self, config: ConsoleConfig, fetch: Fetch) -> None:
         fetching = TimeBudget()
         self._responding = TimeBudget()
+        self._places = asyncio.Semaphore(MAX_REQUESTS)
         self._sites = {
             page.name: Site(page, config, SummarySource(page, fetch, fetching), self._responding)
             for page in config.status_pages
@@ -66,13 +70,15 @@ class StatusRoutes:
 
     @web.middleware
     async def _wait_for_turn(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Slow down a flood, including requests that will be refused. To refuse at once would only invite the next."""
-        if request.rel_url.parts[1:2] == ("status",):
+        """Slow down a flood, including its requests for unknown pages. A quick response only invites the next."""
+        if request.rel_url.parts[1:2] != ("status",):
+            return await handler(request)
+        if self._places.locked():
+            return _busy()
+        async with self._places:
             async with self._responding.turn():
-                if request.transport is None:
-                    raise web.HTTPRequestTimeout  # the visitor has left, and must not hold up the others
                 self._responding.spend(REQUEST_SECONDS)
-        return await handler(request)
+            return await handler(request)
 
     async def _close(self, _app: web.Application) -> None:
         for site in self._sites.values():
@@ -82,6 +88,13 @@ class StatusRoutes:
 def is_for_customer_page(request: web.Request) -> bool:
     """Return whether a request was routed to ``/status/for/NAME`` or below, whether or not there is such a page."""
     return "status_page" in request.match_info
+
+
+def _busy() -> web.Response:
+    text = "This page has too many visitors at the moment. Please try again in a few seconds."
+    response = web.Response(status=503, text=text, headers={"Retry-After": "5"})
+    response.force_close()  # the listener accepts only one connection in each round of the event loop
+    return response
 
 
 async def _forbid_indexing(request: web.Request, response: web.StreamResponse) -> None:

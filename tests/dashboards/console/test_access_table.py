@@ -12,8 +12,6 @@ from tests.cfa.people.company import TOKENS, authorization, company_in, cookie, 
 CONSOLE = """
 everybody  GET       /healthz /api/health /ack/static/{name}
 everybody  POST      /api/session/end
-customers  GET       /status /status/ /status/summary.json /status/feed.atom /status/logo /status/static/{name}
-customers  GET       /status/badges/{name}/state.svg /status/badges/{name}/availability.svg
 readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/incidents/{id}
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
 readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
@@ -26,6 +24,12 @@ operators  POST      /api/incidents/{id}/retract /api/incidents/{id}/resolve
 operators  POST      /api/silences /api/maintenance /api/notices
 operators  POST      /api/silences/{id}/end /api/maintenance/{id}/end /api/notices/{id}/end
 """
+STATUS_PAGE = """\
+WHO        GET       PAGE PAGE/ PAGE/summary.json PAGE/feed.atom PAGE/logo PAGE/static/{name}
+WHO        GET       PAGE/badges/{name}/state.svg PAGE/badges/{name}/availability.svg
+"""
+STATUS_PAGES = {"/status": "customers", "/status/for/{status_page}": "everybody", "/internal/status": "readers"}
+CONSOLE += "".join(STATUS_PAGE.replace("PAGE", path).replace("WHO", who) for path, who in STATUS_PAGES.items())
 ENGINE = """
 everybody  GET       /healthz /ready
 everybody  DELETE    /v1/session
@@ -113,7 +117,7 @@ async def gets_through(company, server, row, name, secret):
     """Return whether a visitor passes a route's guard, with the secret as a session or as a token."""
     (method, route), group = row
     values = {"id": company.incident_id("hook"), "link": secret, "path": secret, "period": "none", "file": "none"}
-    path = route.format(name="link.css" if "static" in route else "db", **values)
+    path = route.format(name="link.css" if "static" in route else "db", status_page="acme", **values)
     path += f"?by={name}" if method == "DELETE" else ""
     ask, as_session = (company.console, cookie) if server == "console" else (company.engine, authorization)
     refusals = (404,) if group in ("holder", "invited", "job") else (401, 403)
