@@ -39,7 +39,7 @@ from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
-from fivenines.config.status_pages import PageName, PageSettings, page_problems, page_warnings, published_parts
+from fivenines.config.status_pages import StatusPages, page_problems, page_warnings, published_parts
 from fivenines.config.status_url import StatusUrl, status_url_warnings
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
@@ -111,7 +111,7 @@ class Config(Watched):
     backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
         None, description="The folder or bucket to which `fivenines up` writes backups, and how often."
     )
-    status_pages: dict[PageName, PageSettings] = Field(
+    status_pages: StatusPages = Field(
         {}, description="A status page for each customer, by name. Each is served at /status/for/NAME."
     )
     status_url: Annotated[StatusUrl | None, NeededBy.STATUS_PAGES] = Field(

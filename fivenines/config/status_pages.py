@@ -50,7 +50,7 @@ def _form_of(value: Any) -> str:
     return "with headings" if isinstance(value, dict) else "without headings"
 
 
-PageName = Annotated[str, AfterValidator(_check_name)]
+_PageName = Annotated[str, AfterValidator(_check_name)]
 _Names = Annotated[
     tuple[str, ...], Field(min_length=1), BeforeValidator(_split_at_commas, json_schema_input_type=str | list[str])
 ]
@@ -101,15 +101,25 @@ class PageSettings(BaseModel):
 
     def page(self, name: str, renames: Renames) -> StatusPage:
         """Return the page, with the current names of its services."""
-        # Names without a heading come first, or they would seem to belong to the heading above them.
-        by_heading: dict[str, list[str]] = {_NO_HEADING: []}
+        by_heading: dict[str, list[str]] = {}
         for written in self.written_names():
             names = by_heading.setdefault(written.heading, [])
             current = renames.name(counted_form(written.name))
             if current not in names:
                 names.append(current)
-        groups = tuple(ServiceGroup(heading, tuple(names)) for heading, names in by_heading.items() if names)
+        groups = tuple(ServiceGroup(heading, tuple(names)) for heading, names in by_heading.items())
         return StatusPage(name=name, title=self.title, groups=groups, logo_file=self.logo_file)
+
+
+def _require_keys(value: Any) -> Any:
+    """Show the whole form to someone who wrote a list of pages, or a page's services right after its name."""
+    if isinstance(value, str | list):
+        raise ValueError("write each page as a name with its settings, such as acme-7f3k: {services: [api/acme]}")  # noqa: TRY004
+    return value
+
+
+_Page = Annotated[PageSettings, BeforeValidator(_require_keys)]
+StatusPages = Annotated[dict[_PageName, _Page], BeforeValidator(_require_keys)]
 
 
 def _under_headings(headings: Mapping[str, Iterable[str]], place: KeyPath) -> Iterator[WrittenName]:
@@ -166,7 +176,7 @@ def name_problem(name: str, inventory: Inventory) -> str | None:
     """Say why a customer cannot be shown this service or part, or return None."""
     service = owner_of(name)
     if service not in inventory.services:
-        return unknown_service(service, inventory)
+        return unknown_service(service or name, inventory) + _part_hint(name, inventory)
     if not is_part(name):
         return None
     if not any(inventory.services[service].part_labels.values()):
@@ -179,3 +189,12 @@ def name_problem(name: str, inventory: Inventory) -> str | None:
     if part_of(counted) == OTHER:
         return f"{name} is the sum of all requests that belong to no named part; name one customer's part"
     return None
+
+
+def _part_hint(name: str, inventory: Inventory) -> str:
+    """Return the end of a message about an unknown name, which may be a tenant's or route's without its service."""
+    with_parts = [service.name for service in inventory.services.values() if any(service.part_labels.values())]
+    part = name.removeprefix("/")
+    if not with_parts or not part or "/" in part:
+        return ""
+    return f" (a part is written after its service: {with_parts[0]}/{part})"

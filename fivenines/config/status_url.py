@@ -25,7 +25,10 @@ def _complete(typed: str) -> str | None:
     has_scheme = ":/" in text or "//" in text
     if has_scheme and not text.lower().startswith(("http://", "https://")):
         raise ValueError(f"write an http:// or https:// address, {_EXAMPLE}")
-    url = candidate_urls(text)[0].rstrip("/")
+    try:
+        url = candidate_urls(text)[0].rstrip("/")
+    except ValueError as error:
+        raise ValueError(f"write an address {_EXAMPLE}, not {text!r}") from error
     if "/status/for/" in f"{urlsplit(url).path}/":
         raise ValueError(f"write the address that all pages share, without /status/for/NAME, {_EXAMPLE}")
     return url

@@ -71,6 +71,17 @@ def test_prometheus_gets_the_same_200_parts_each_time_and_the_rest_as_other():
     assert {labels["table"]: value for labels, value in samples if labels.get("le") == "+Inf"} == successes
 
 
+def test_published_parts_are_exported_beyond_both_limits_and_take_no_room_from_others():
+    tenants = ["acme", *(f"t{number:03}" for number in range(200)), "zeta"]
+    totals = ExportTotals(cells_max=200)
+    totals.set_published_parts(["api/acme", "api/zeta"])
+    for seen in (["acme"], tenants[:-1], tenants):
+        totals.add_parts(scrape(FIRST, seen).by_part)
+        totals.settle_parts()
+    tables = {dict(labels)["table"] for cell in totals.cells.items() for _, labels, _ in cell_samples(*cell)}
+    assert tables == {f"api/{tenant}" for tenant in tenants}
+
+
 def test_a_reader_of_an_older_release_gets_a_reading_for_each_part():
     entry = build_feed_entry(scrape(FIRST), cursor=1, received_at=FIRST)
     (expanded,) = map(json.loads, expand_entries([encode_readings(entry)]))

@@ -42,6 +42,13 @@ def counted(*responses: str) -> dict[str, int]:
     return ledger.counts.get("shop/a", {})
 
 
+def test_a_published_part_is_counted_by_name_beyond_the_limit() -> None:
+    ledger = through_prometheus(parts_max=1, published_parts=("shop/c", "blog/b"))
+    for samples in ({100: 1000}, {100: 1000, 115: 1007}):
+        ledger.read(response(*(series(samples, route=route) for route in ("/a", "/b", "/c"))))
+    assert ledger.counts == {part: {"success": 7} for part in ("shop/a", "shop/other", "shop/c")}
+
+
 def test_a_late_batch_counts_when_it_arrives() -> None:
     assert counted(
         response(series({100: 1000}), series({100: 10}, code="500")),
