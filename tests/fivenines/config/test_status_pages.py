@@ -180,11 +180,16 @@ def test_only_the_first_region_has_the_pages(tmp_path):
     assert not load(tmp_path / RESOLVED).cfa.has_customer_pages
 
 
-async def reload(before, after):
+def write_config(text):
     path = Path("my.yaml")
-    path.write_text(SERVICES + before)
+    path.write_text(SERVICES + text)
+    return path
+
+
+async def reload(before, after):
+    path = write_config(before)
     reloader = Reloader(load(path), path)
-    path.write_text(SERVICES + after)
+    write_config(after)
     return await reloader._handle_request(RecordingRunner({"canary", "cfa", "collector", "console"}), ReloadRequest())
 
 
