@@ -157,7 +157,7 @@ class Config(Watched):
         without_logos = tuple(replace(page, logo_file=None) for page in console.status_pages)
         cfa = self.cfa.model_copy(update={"status_pages": without_logos, "status_url": self.status_url})
         console = console.model_copy(update={"has_subscriptions": cfa.has_subscriptions})
-        collector = self.collector.model_copy(update={"published_parts": published_parts(cfa, renames)})
+        collector = self.collector.model_copy(update={"published_parts": published_parts(cfa)})
         return self.model_copy(update={"console": console, "cfa": cfa, "collector": collector})
 
     def shares(self, inventory: Inventory) -> Shares:

@@ -128,9 +128,9 @@ def _under_headings(headings: Mapping[str, Iterable[str]], place: KeyPath) -> It
             yield WrittenName(name, heading, (*place, heading, index))
 
 
-def published_parts(cfa: CfaConfig, renames: Renames) -> tuple[str, ...]:
+def published_parts(cfa: CfaConfig) -> tuple[str, ...]:
     """Return the parts that pages and reports name. They are sorted, so that a new order restarts no collector."""
-    reported = {renames.name(counted_form(name)) for report in cfa.all_reports for name in report.only if is_part(name)}
+    reported = {name for report in cfa.all_reports for name in report.only if is_part(name)}
     return tuple(sorted(parts_on(cfa.status_pages) | reported))
 
 

@@ -97,7 +97,13 @@ def test_the_annotated_configuration_names_every_setting() -> None:
         ]
 
     documented = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
-    derived = {"joined_locations": True, "unfilled": True, "collector": {"renamed"}, "console": {"renamed"}}
+    derived = {
+        "joined_locations": True,
+        "unfilled": True,
+        "collector": {"renamed", "published_parts"},
+        "cfa": {"status_pages", "status_url"},
+        "console": {"renamed", "customer_pages", "has_subscriptions"},
+    }
     assert missing(documented, Config().model_dump(mode="json", exclude=derived), "") == []
 
 
