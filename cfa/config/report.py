@@ -5,7 +5,7 @@ import hashlib
 import importlib.util
 import json
 import re
-from typing import Annotated, Any, Literal, Self, get_args
+from typing import Annotated, Any, Literal, NamedTuple, Self, get_args
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
@@ -16,16 +16,40 @@ from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
 FORMATS: tuple[Format, ...] = get_args(Format)
+ScheduleUnit = Literal["week", "month", "quarter", "year"]
+_CALENDAR_UNITS: tuple[ScheduleUnit, ...] = ("month", "quarter", "year")
 _EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
 
 
-def parse_every(text: str) -> tuple[int | None, dt.time]:
-    """Parse ``Fri at 5 pm`` or ``month`` into a weekday (Monday is 0, a month has None) and a time."""
-    if match := _EVERY.fullmatch(text.strip().lower()):
-        day, hour = next((n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])), None), int(match[2] or 8)
-        if (day is not None or match[1] == "month") and hour <= (12 if match[4] else 23):
-            return day, dt.time(hour % 12 + 12 * (match[4] == "pm") if match[4] else hour, int(match[3] or 0))
-    raise ValueError(f"write a weekday and a time, such as 'monday 08:00', or 'month', not {text!r}")
+class Every(NamedTuple):
+    """The period that an edition covers, and when it is written: at ``time``, ``days_later`` than the period's end."""
+
+    unit: ScheduleUnit
+    days_later: int
+    time: dt.time
+
+
+def parse_every(text: str) -> Every:
+    """Parse a schedule such as ``Fri at 5 pm``, ``month`` or ``quarter 09:30``."""
+    match = _EVERY.fullmatch(text.strip().lower())
+    if match and (time := _time_of_day(int(match[2] or 8), int(match[3] or 0), match[4])):
+        for unit in _CALENDAR_UNITS:
+            if match[1] == unit:
+                return Every(unit, 0, time)
+        for days_after_monday, weekday in enumerate(WEEKDAYS):
+            if weekday.startswith(match[1]):
+                return Every("week", days_after_monday, time)
+    raise ValueError(
+        f"write a weekday and a time, such as 'monday 08:00', or 'month', 'quarter' or 'year', not {text!r}"
+    )
+
+
+def _time_of_day(hour: int, minute: int, am_or_pm: str | None) -> dt.time | None:
+    if hour > (12 if am_or_pm else 23):
+        return None
+    if am_or_pm:
+        hour = hour % 12 + (12 if am_or_pm == "pm" else 0)
+    return dt.time(hour, minute)
 
 
 def _split_items(value: Any) -> Any:
@@ -72,12 +96,13 @@ class Receiver(Frozen):
 
 
 class Schedule(Frozen):
-    """The time at which the report of the last week or month is written, and its form."""
+    """The time at which the report of the last week, month, quarter or year is written, and its form."""
 
     every: Public = Field(
         "monday 08:00",
         description="The weekday and time at which last week's report is written, such as monday 08:00. "
-        "With month, or month 09:30, last month's report is written on the first day of each month.",
+        "With month, or month 09:30, last month's report is written on the first day of each month. "
+        "The values quarter and year work in the same way.",
     )
     time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC",
@@ -98,9 +123,9 @@ class Schedule(Frozen):
     )
 
     @property
-    def unit(self) -> Literal["week", "month"]:
+    def unit(self) -> ScheduleUnit:
         """The period that one edition covers."""
-        return "month" if parse_every(self.every)[0] is None else "week"
+        return parse_every(self.every).unit
 
     @field_validator("every")
     @classmethod
@@ -126,7 +151,9 @@ class ReportConfig(Schedule):
         "top-level `services` section.",
     )
     only: tuple[str, ...] = Field(
-        (), description="The services to which the report is limited. This is filled in from the report's `services`."
+        (),
+        description="The services and parts to which the report is limited. This is filled in from the report's "
+        "`services`.",
     )
 
     @property

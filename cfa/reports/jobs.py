@@ -20,6 +20,7 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_counters, open_collectors
 from cfa.reports.generating.files import has_pdf, write_report
 from cfa.reports.generating.order import Order
+from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
 from cfa.reports.rendering.layout import one_line_summary
@@ -42,7 +43,7 @@ async def _load_and_compute(order: Order) -> Report:
 def as_json(order: Order, extra_fields: dict[str, object]) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
     report = asyncio.run(_load_and_compute(order))
-    sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
+    sys.stdout.buffer.write(msgspec.json.encode(to_document(report) | extra_fields))
 
 
 def as_html(order: Order) -> None:

@@ -11,6 +11,7 @@ from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.time_to_page import summary
+from cfa.parts.book import divided_services
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
@@ -20,6 +21,10 @@ from cfa.reports.publishing.schedule import next_due_at
 from cfa.services.live import LiveUptime
 from cfa.state.database import StateStore
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.traffic import OTHER
 
 MAX_LISTINGS = 2
 
@@ -33,12 +38,9 @@ class ReportsApi:
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
     async def compute_report(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report``."""
-        wanted, scheduled = request.match_info.get("id"), {each.id: each for each in self._config.all_reports}
-        if (report := scheduled.get(wanted) if wanted else self._config.default_report) is None:
-            raise web.HTTPNotFound(
-                text="the running configuration has no such report: apply it with `fivenines config reload`"
-            )
+        """Serve ``GET /v1/report?week=&service=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
+        wanted = request.match_info.get("id")
+        report = self._scheduled(wanted) if wanted else self._on_demand(request)
         try:
             period = Period.parse(request.query.get("week", ""), report.time_zone)
         except ValueError as error:
@@ -48,6 +50,33 @@ class ReportsApi:
             extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             body = await run_in_child("as_json", order, {} if report.content else extra)
         return web.Response(body=body, content_type="application/json")
+
+    def _scheduled(self, wanted: str) -> ReportConfig:
+        for report in self._config.all_reports:
+            if report.id == wanted:
+                return report
+        raise web.HTTPNotFound(
+            text="the running configuration has no such report: apply it with `fivenines config reload`"
+        )
+
+    def _on_demand(self, request: web.Request) -> ReportConfig:
+        """Return the full report, or that of the services and parts in the query."""
+        names = tuple(map(counted_form, request.query.getall("service", [])))
+        public = request.query.get("public", "false")
+        if public not in ("true", "false"):
+            raise web.HTTPBadRequest(text="public must be true or false")
+        if public == "true" and not names:
+            raise web.HTTPBadRequest(text="a public report must name what its readers may see; add service=NAME")
+        for name in names:
+            if not self._can_report(name):
+                raise web.HTTPBadRequest(text=f"{name!r} is no service or part of the running configuration")
+        return self._config.default_report.model_copy(update={"only": names, "public": public == "true"})
+
+    def _can_report(self, name: str) -> bool:
+        inventory = self._config.inventory
+        if not is_part(name):
+            return name in inventory.services
+        return owner_of(name) in divided_services(inventory) and part_of(name) not in ("", OTHER)
 
     async def this_week(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/this-week?team=``: the page of the running week, for all services or a team's."""

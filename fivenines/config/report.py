@@ -7,10 +7,11 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
-from fivenines.config.misfits import unknown_service
 from fivenines.config.notify import Mail
+from fivenines.config.status_pages import name_problem
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.settings import Holds, Public
 
 
@@ -61,7 +62,8 @@ class ReportEntry(Schedule):
         "empty, the report is only listed in the console.",
     )
     services: Annotated[tuple[str, ...], Field(min_length=1), Holds.PUBLIC] | None = Field(
-        None, description="The services to which the report is limited. By default, it has all."
+        None,
+        description="The services, or parts such as api/acme, to which the report is limited. By default, it has all.",
     )
     team: Public | None = Field(None, description="The team to whose services the report is limited.")
 
@@ -71,7 +73,8 @@ class ReportEntry(Schedule):
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]
-        only = self.services or [name for name, team in services.items() if team and team == self.team]
+        named = [counted_form(name) for name in self.services or ()]
+        only = named or [name for name, team in services.items() if team and team == self.team]
         return values | {"services": list(only or services), "only": list(only)}
 
 
@@ -93,8 +96,8 @@ def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
         if report.public and not report.only:
             yield (*place, "public"), f"a public report must name what its readers may see; add {key}: [NAME]"
         for index, name in enumerate(report.only):
-            if name not in cfa.inventory.services:
-                yield (*place, key, index), unknown_service(name, cfa.inventory)
+            if problem := name_problem(name, cfa.inventory):
+                yield (*place, key, index), problem
         if report.id in seen:
             yield place, f"another {report.unit}ly report has the same services and title; give this one its own title"
         seen.add(report.id)

@@ -24,7 +24,7 @@ def add_uptime(
     join = _Join(report, book)
     lines = [join.uptime(name, objective_of(name)) for name in services]
     lines = [line for line in lines if line.watched_seconds or line.service in book.inventory.services]
-    lines.sort(key=lambda line: (line.removed, 1 if (left := line.downtime_budget_remaining) is None else left))
+    lines.sort(key=least_budget_first)
     rows = [row for line in lines for row in join.rows(line.service)]
     recorded = defaultdict(list)
     for row in rows:
@@ -44,6 +44,12 @@ def add_uptime(
     return replace(
         report, titles=titles, uptime=tuple(lines), downtime=tuple(rows), incidents=tuple(incidents), sources=sources
     )
+
+
+def least_budget_first(line: ServiceUptime) -> tuple[bool, float]:
+    """Return a key that sorts the worst service first, and removed ones last."""
+    left = line.downtime_budget_remaining
+    return line.removed, 1.0 if left is None else left
 
 
 class _Join:

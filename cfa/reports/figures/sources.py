@@ -9,9 +9,9 @@ from cfa.services.history import uptime_by_step
 from cfa.services.sources import sources_of
 from cfa.statistics.spans import clip
 
-STEP_SECONDS = (10, 60, 300, 900, 3_600, 14_400)
+STEP_SECONDS = (10, 60, 300, 900, 3_600, 14_400, 86_400)
 MAX_STEPS = 200
-"""A week is drawn by the hour, and a month by four hours."""
+"""A week is drawn by the hour, a month by four hours, and anything longer by the day."""
 
 
 def source_histories(book: UptimeBook, service: str, start: int, end: int) -> Iterator[SourceHistory]:

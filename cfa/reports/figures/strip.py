@@ -1,5 +1,9 @@
-"""Draw a period's five-minute intervals as an inline SVG strip chart, one row per day, coloured by failures (pure)."""
+"""Draw a period's five-minute intervals as an inline SVG strip chart, coloured by failures (pure).
 
+It has one row per day. That of a quarter or a year has one row per month, so that it fits on a page.
+"""
+
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
@@ -21,6 +25,9 @@ SHADES = {
 }
 """The colour and legend text of each shade. Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG."""
 _HOUR, _ROW, _BAR, _LEFT, _TOP, _RIGHT = 30, 20, 16, 84, 18, 76
+_DAY = 25
+_BY_PRECEDENCE = ("none", "excluded", "good", "faint", "light", "strong", "dark")
+"""A day's cell takes the last of these shades that any of its intervals has."""
 
 
 def shade(good: int, bad: int) -> str:
@@ -47,17 +54,49 @@ def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = 
     return tuple(runs)
 
 
+def strip_title(period: Period) -> str:
+    """Return the heading of the period's chart."""
+    return "The worst five minutes of each day" if period.is_long else "Every five minutes"
+
+
 def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[str] = ()) -> str:
     """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
+    if period.is_long:
+        return _strip_of_months(all_runs, period)
     days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
     elements = [svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):
         y = _TOP + number * _ROW
         elements += [svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
         elements += [svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
+    return _svg(elements, width, len(days), "Availability by five-minute interval")
+
+
+def _strip_of_months(all_runs: Sequence[IntervalRun], period: Period) -> str:
+    """Return an SVG with a cell for each day, in the shade of its worst interval."""
+    first_month = period.local(period.start).month
+    months = period.local(period.end - 1).month - first_month + 1
+    elements = [svg_text(_LEFT + (day - 0.5) * _DAY, 12, str(day), "middle") for day in (1, 5, 10, 15, 20, 25, 30)]
+    for day in period.days():
+        date = day.local(day.start)
+        y = _TOP + (date.month - first_month) * _ROW
+        if date.day == 1:
+            elements.append(svg_text(0, y + 12, f"{date:%b %Y}"))
+        first = bisect_right(all_runs, day.start, key=lambda run: run.end)
+        stop = bisect_left(all_runs, day.end, key=lambda run: run.start)
+        if shades := {run.shade for run in all_runs[first:stop]}:
+            colour, meaning = SHADES[max(shades, key=_BY_PRECEDENCE.index)]
+            elements.append(
+                f'<rect x="{_LEFT + (date.day - 1) * _DAY}" y="{y}" width="{_DAY - 2}" height="{_BAR}"'
+                f' fill="{colour}"><title>{date:%a %d %b}: {meaning}</title></rect>'
+            )
+    return _svg(elements, _LEFT + 31 * _DAY, months, strip_title(period))
+
+
+def _svg(elements: Sequence[str], width: int, rows: int, label: str) -> str:
     return (
-        f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
-        f' aria-label="Availability by five-minute interval">{"".join(elements)}</svg>'
+        f'<svg class="strip" viewBox="0 0 {width} {_TOP + rows * _ROW}" role="img" font-family="sans-serif"'
+        f' aria-label="{label}">{"".join(elements)}</svg>'
     )
 
 

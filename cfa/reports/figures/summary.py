@@ -58,14 +58,21 @@ class TimeBins:
         positions[numbers] = np.arange(len(numbers))
         bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
         rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & (positions[totals.key] >= 0)
-        sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
-        flat_indexes = positions[totals.key[rows]] * sums.shape[2] + bin_indexes[rows]
+        if not rows.any():
+            return
+        # A year has thousands of hourly bins, of which a chunk touches few.
+        first = bin_indexes[rows].min()
+        stop = bin_indexes[rows].max() + 1
+        sums = np.zeros((len(totals.counts), len(numbers), stop - first), dtype=np.int64)
+        flat_indexes = positions[totals.key[rows]] * sums.shape[2] + bin_indexes[rows] - first
         for column, counts in zip(sums, totals.counts, strict=True):
             if counts.any():
                 np.add.at(column.reshape(-1), flat_indexes, counts[rows])
         for number, scope in keyed_scopes:
             if (scope_sums := sums[:, positions[number]].T).any():
-                self.sums[scope] = self.sums.get(scope, 0) + scope_sums
+                if scope not in self.sums:
+                    self.sums[scope] = np.zeros((len(self.edges) - 1, len(totals.counts)), dtype=np.int64)
+                self.sums[scope][first:stop] += scope_sums
 
     def _scopes(self, totals: Totals, stands_alone: bool) -> Iterator[tuple[int, ScopeKey]]:
         """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""

@@ -21,6 +21,7 @@ from cfa.reports.figures.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.figures.downtime import add_uptime
 from cfa.reports.figures.latency import latency_lines
 from cfa.reports.figures.over_time import daily_lines, interval_lines, worst_intervals
+from cfa.reports.figures.retention import missing_records
 from cfa.reports.figures.summary import ReportBins, build_summaries, total_lines
 from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
@@ -71,7 +72,7 @@ class ReportTerms:
     """Services that are listed even if the ledger has no counts for them."""
     inventory: Inventory = field(default_factory=Inventory)
     only: frozenset[str] = frozenset()
-    """The services that the report is limited to, if any."""
+    """The services and parts that the report is limited to, if any."""
 
     @classmethod
     def of(cls, config: CfaConfig) -> Self:
@@ -87,7 +88,7 @@ class ReportTerms:
         )
 
     def limited_to(self, services: Iterable[str]) -> Self:
-        """Return the terms of only these services."""
+        """Return the terms of only these services. A part among them does not bring in its service."""
         only = frozenset(services)
         known = {name: service for name, service in self.inventory.services.items() if name in only}
         return replace(
@@ -116,7 +117,7 @@ def build_report(
     excluded: frozenset[int] = frozenset(),
     record: UptimeRecord | None = None,
 ) -> Report:
-    """Build the report of a week or month from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
+    """Build the report of a period from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
     aggregator = IntervalAggregator(period.starts_until(now), excluded)
     rows = tuple(intervals)
@@ -129,7 +130,7 @@ def build_report(
     bins.locations.add(sum_rows("locations", rows))
     book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
     if len(tables.start):
-        failing = book.shares.add_tables(tables, book.unrecorded(bins.trends.since, now))
+        failing = book.shares.add_tables(tables, book.unrecorded(min(period.start, bins.trends.since), now))
         book.shares.add_checks(sum_rows("checks", rows), failing, book.unexplained_share)
     return assemble_report(terms, aggregator, bins, incidents, book)
 
@@ -154,6 +155,7 @@ def assemble_report(
         report,
         runs=tuple(JobRuns(job, *counts) for job, counts in runs.items() if counts),
         accounting=(*notes, *report.accounting) if counts_requests(report) else notes,
+        missing=tuple(missing_records(book, services, bins.period)),
         trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, trended, book=book),
     )
 

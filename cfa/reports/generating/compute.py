@@ -23,10 +23,12 @@ from msgspec import structs
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.figures.aggregate import IntervalAggregator
+from cfa.reports.figures.retention import without_expired
 from cfa.reports.figures.summary import ReportBins
 from cfa.reports.figures.trend_counts import TrendCounts
+from cfa.reports.figures.work_on_parts import without_work_on_parts
 from cfa.reports.generating.build import ReportTerms, assemble_report
-from cfa.reports.generating.parts import separate_small_parts, with_parts
+from cfa.reports.generating.parts import separate_small_parts, with_named_parts, with_parts
 from cfa.reports.generating.public import public_report
 from cfa.reports.generating.selection import SelectedLedger, select_incidents
 from cfa.reports.model.audience import OPERATORS, Audience
@@ -38,6 +40,7 @@ from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import TotalKey, Totals
@@ -64,22 +67,53 @@ async def compute_report(
     :func:`incidents_needed_from`, or is None if they are unknown. ``counters`` holds the sums of tables whose counts
     arrive on the separate bulk counter feed. Without the engine's ``record`` of that time, uptime is estimated.
     """
-    terms = ReportTerms.of(config)
-    if services := set(map(config.inventory.renames.name, audience.services)):
-        terms, selected = terms.limited_to(services), SelectedLedger(ledger, config.inventory, services)
-        ledger, counters = selected, counters and selected.select(counters)
+    names = dict.fromkeys(map(config.inventory.renames.name, audience.services))
+    audience = replace(audience, services=tuple(names))
+    record = without_expired(record or UptimeRecord(), now)
+    exclusions = await ledger.excluded_times()
+    book = UptimeBook(config.inventory, record, now, exclusions)
+    report = await _report_of_services(
+        ReportTerms.of(config), period, ledger, incidents, book, counters=counters, audience=audience
+    )
+    if report.named_parts:
+        # A part needs the counts of its whole service. In a book of their own, they reach nothing else in the report.
+        book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
+        report = await with_named_parts(report, book_of_parts, ledger, incidents or ())
+    return public_report(report) if audience.public else report
+
+
+async def _report_of_services(
+    terms: ReportTerms,
+    period: Period,
+    ledger: LedgerSource,
+    incidents: Sequence[ReportedIncident] | None,
+    book: UptimeBook,
+    *,
+    counters: Totals | None,
+    audience: Audience,
+) -> Report:
+    """Compute the report of the audience's whole services, which is empty if the audience has only parts."""
+    if audience.services:
+        services = {name for name in audience.services if not is_part(name)}
+        terms = terms.limited_to(audience.services)
+        selected = SelectedLedger(ledger, book.inventory, services)
+        ledger = selected
+        counters = counters and selected.select(counters)
         incidents = incidents and select_incidents(incidents, services)
-    book = UptimeBook(config.inventory, record or UptimeRecord(), now, await ledger.excluded_times())
     aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
     if aggregator.rows and not audience.public:
         await _read_earlier_weeks(ledger, bins, book)
-        await separate_small_parts(ledger, bins, config.inventory)
+        await separate_small_parts(ledger, bins, book.inventory)
     if counters is not None:
         bins.period_totals.add(counters)
     report = assemble_report(terms, aggregator, bins, incidents, book)
     is_provisional = report.provisional or (counters is not None and not counters.version.all())
-    report = replace(report, title=audience.title, provisional=is_provisional)
-    return public_report(report) if audience.public else await with_parts(report, book, ledger)
+    report = replace(
+        report, title=audience.title, services=audience.services, public=audience.public, provisional=is_provisional
+    )
+    if audience.public:
+        return without_work_on_parts(report, book)
+    return await with_parts(report, book, ledger)
 
 
 async def _read_period(
@@ -126,8 +160,9 @@ def _latency_of(by_location: Totals) -> Totals:
 
 
 def incidents_needed_from(period: Period, now: float) -> int:
-    """Return the time from which a period's report needs incidents, for its trends."""
-    return TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone).since
+    """Return the time from which a period's report needs incidents and outages, for itself and for its trends."""
+    trends = TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone)
+    return min(period.start, trends.since)
 
 
 async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, book: UptimeBook) -> None:

@@ -2,7 +2,7 @@
 
 import contextlib
 import io
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -12,6 +12,7 @@ import msgspec
 from cfa.config.report import FORMATS
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
+from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.page import render
 from cfa.reports.rendering.sheets import write_csv, write_parquet, write_xlsx
@@ -24,6 +25,7 @@ PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
 """With more than the first number of services, only the worst get details, which are slow to lay out."""
 
 T = TypeVar("T")
+Query = Mapping[str, str | Sequence[str]]
 
 
 class ReportUnavailable(OSError):
@@ -35,24 +37,32 @@ class _IncidentList(msgspec.Struct):
 
 
 async def fetch_report(
-    cfa_url: str, week: str, headers: dict[str, str] | None = None, path: str = "/v1/report"
+    cfa_url: str, week: str, headers: dict[str, str] | None = None, path: str = "/v1/report", query: Query | None = None
 ) -> Report:
     """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
-    return await _fetch(cfa_url, path, {"week": Period.parse(week).name}, headers, Report)
+    return await _fetch(cfa_url, path, {"week": Period.parse(week).name, **(query or {})}, headers, _decode_report)
+
+
+def _decode_report(body: bytes) -> Report:
+    return from_document(msgspec.json.decode(body, type=dict[str, Any]))
 
 
 async def fetch_incidents(cfa_url: str, start: float, end: float, headers: dict[str, str]) -> list[ReportedIncident]:
     """Fetch ``GET /v1/report/incidents``. Raises :class:`ReportUnavailable`."""
     query = {"since": f"{start:.0f}", "until": f"{end:.0f}"}
-    return (await _fetch(cfa_url, "/v1/report/incidents", query, headers, _IncidentList)).incidents
+    decode = msgspec.json.Decoder(_IncidentList).decode
+    return (await _fetch(cfa_url, "/v1/report/incidents", query, headers, decode)).incidents
 
 
 async def fetch_record(cfa_url: str, since: float, headers: dict[str, str]) -> UptimeRecord:
     """Fetch ``GET /v1/report/outages``. Raises :class:`ReportUnavailable`."""
-    return await _fetch(cfa_url, "/v1/report/outages", {"since": f"{since:.0f}"}, headers, UptimeRecord)
+    decode = msgspec.json.Decoder(UptimeRecord).decode
+    return await _fetch(cfa_url, "/v1/report/outages", {"since": f"{since:.0f}"}, headers, decode)
 
 
-async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[str, str] | None, kind: type[T]) -> T:
+async def _fetch(
+    cfa_url: str, path: str, query: Query, headers: dict[str, str] | None, decode: Callable[[bytes], T]
+) -> T:
     timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
     try:
         async with (
@@ -70,7 +80,7 @@ async def _fetch(cfa_url: str, path: str, query: dict[str, str], headers: dict[s
             f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}"
         )
     try:
-        return msgspec.json.decode(body, type=kind)
+        return decode(body)
     except msgspec.DecodeError as error:
         raise ReportUnavailable(
             f"the server at {cfa_url} is not an alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
@@ -91,7 +101,11 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[
     out_dir.mkdir(parents=True, exist_ok=True)
     stem = out_dir / f"fivenines-{report.period}"
     table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
-    encoders = {"html": lambda content: render(content).encode(), "json": _encode_json, "pdf": _encode_pdf}
+    encoders: dict[str, Callable[[Report], bytes]] = {
+        "html": lambda content: render(content).encode(),
+        "json": lambda content: _encode_json(to_document(content)),
+        "pdf": _encode_pdf,
+    }
     paths: list[Path] = []
     for name in (known for known in FORMATS if known in formats):
         if name in table_writers:

@@ -1,56 +1,42 @@
-"""Make the report for customers. It starts empty, so a field is private unless it is named here (pure)."""
+"""Make the report for customers. A field is private unless :mod:`cfa.reports.model.public_fields` names it (pure)."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Any
 
 from cfa.reports.figures.accounting import UPTIME_NOTES
-from cfa.reports.model.report import Downtime, Provenance, Report
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.public_fields import DOWNTIME_FIELDS, PLACEHOLDERS, REPORT_FIELDS
+from cfa.reports.model.report import Downtime, Report
 
 
 def public_report(report: Report) -> Report:
-    """Return the services' figures, the times of their outages, and the updates from the status page."""
+    """Return the services' figures, the times of their outages, and the updates that were addressed to them."""
     uptime = tuple(line for line in report.uptime if not line.removed)
     names = {line.service for line in uptime}
     skipped = {*(line.service for line in report.uptime), *report.names_from_data}
     totals = tuple(line for line in report.totals if line.scope_kind == "service" and line.scope not in skipped)
     listed = {*names, *report.jobs, *(line.scope for line in totals)}
-    return Report(
+    incidents = {incident.id: incident for incident in report.incidents}
+    shown = replace(
+        report,
         public=True,
-        title=report.title,
-        period=report.period,
-        start=report.start,
-        end=report.end,
-        until=report.until,
-        time_zone=report.time_zone,
-        computed_at=report.computed_at,
-        provisional=report.provisional,
-        objective=report.objective,
-        intervals=report.intervals,
         titles={name: title for name, title in report.titles.items() if name in listed},
         uptime=uptime,
-        downtime=tuple(_public_row(row) for row in report.downtime if row.service in names),
+        downtime=tuple(_public_row(row, incidents) for row in report.downtime if row.service in names),
         totals=totals,
-        jobs=dict.fromkeys(report.jobs, ""),
-        runs=report.runs,
+        jobs=dict.fromkeys(report.jobs),
         accounting=UPTIME_NOTES,
-        region="",
-        excluded_intervals=0,
-        figures=(),
-        timeline=(),
-        worst=(),
-        coverage=(),
-        unwatched_minutes=0,
-        incidents=(),
-        incidents_known=False,
-        provenance=Provenance(rows=0, rows_by_version={}, recused_rows=0, digest=""),
     )
+    return Report(**_values(shown, REPORT_FIELDS), **PLACEHOLDERS)
 
 
-def _public_row(row: Downtime) -> Downtime:
-    return Downtime(
-        service=row.service,
-        kind=row.kind,
-        began_at=row.began_at,
-        ended_at=row.ended_at,
-        downtime_seconds=row.downtime_seconds,
-        planned_downtime_seconds=row.planned_downtime_seconds,
-        is_ongoing=row.is_ongoing,
-        updates=row.updates,
-    )
+def _public_row(row: Downtime, incidents: Mapping[str, ReportedIncident]) -> Downtime:
+    # A whole service's row has all updates of its incident. A part's row has no incident, and only its own updates.
+    if incident := incidents.get(row.incident or ""):
+        row = replace(row, updates=incident.updates_for(row.service))
+    return Downtime(**_values(row, DOWNTIME_FIELDS))
+
+
+def _values(source: object, names: Iterable[str]) -> dict[str, Any]:
+    return {name: getattr(source, name) for name in names}

@@ -14,7 +14,7 @@ from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.subject import owner_of, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.totals import Totals, merge_totals
+from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 
 
 class SelectedLedger:
@@ -35,6 +35,8 @@ class SelectedLedger:
 
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the services' sums. Those by cell name no service, so they are made from those by check."""
+        if not self._services:
+            return sum_rows(kind, ())
         own = self.select(await self._ledger.totals("checks" if kind == "cells" else kind, start, end, parts))
         if kind != "cells":
             return own

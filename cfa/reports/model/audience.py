@@ -5,7 +5,10 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Audience:
-    """A report's readers. Without ``services`` they see all. ``public`` readers see only what a status page shows."""
+    """A report's readers, who see the named ``services`` and parts, or else all.
+
+    ``public`` readers see only what a status page shows.
+    """
 
     title: str = ""
     services: tuple[str, ...] = ()

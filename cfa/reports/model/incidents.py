@@ -7,11 +7,12 @@ from typing import Self
 
 from cfa.detectors.checks.alert import RECOVERY_REASONS
 from cfa.incidents.incident import Incident, outages_in
+from cfa.incidents.public_updates import is_in_report
 from cfa.messages.titles import title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.incident import Episode
+from fivenines_core.wire.incident import Episode, TimelineEntry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,7 +22,8 @@ class Outage:
     * ``episode``: counts from 0; an incident that reopens has several.
     * ``ended_at``, ``duration_seconds``: None while it lasts.
     * ``paged_at``: None if it paged nobody; before ``began_at`` if the service joined an open page.
-    * ``recovered``: it ended because the service worked again, not because someone closed the incident.
+    * ``recovered``: it ended because the service worked again, not because someone closed the incident. None in
+      the rows without an incident.
     * ``budget_burned``: known once the outage has ended. ``failure_ratio``: known only for the latest episode.
     * ``checks``, ``locations``: the checks that failed, and the locations that saw it.
     * ``downtime_seconds``, ``planned_downtime_seconds``: its part of a report's figures, if the service has an uptime.
@@ -36,7 +38,7 @@ class Outage:
     duration_seconds: float | None
     paged_at: float | None = None
     acknowledged_at: float | None = None
-    recovered: bool = False
+    recovered: bool | None = False
     budget_burned: float | None = None
     failure_ratio: float | None = None
     scope: dict[str, str]
@@ -86,6 +88,8 @@ class ReportedIncident:
     """What operators published on the status page, and have not retracted."""
     own_notes: tuple[str, ...] = ()
     """The ``notes`` that were not written for the status page."""
+    published: tuple[TimelineEntry, ...] = ()
+    """The ``updates`` with their readers."""
 
     @classmethod
     def of(
@@ -136,6 +140,7 @@ class ReportedIncident:
             is_job=incident.job is not None,
             own_notes=tuple(text for event, text in notes if event not in ("published", "retracted")),
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
+            published=tuple(incident.public_updates),
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
         )
 
@@ -143,6 +148,10 @@ class ReportedIncident:
         """Return True if it was failing or open at any time in ``[start, end)``."""
         spans = self.episodes or ((self.began_at, self.closed_at),)
         return any(began < end and (closed is None or closed >= start) for began, closed in spans)
+
+    def updates_for(self, name: str) -> tuple[str, ...]:
+        """Return the updates that the customers of a service or part may read."""
+        return tuple(update.note for update in self.published if update.note and is_in_report(update, name))
 
     def outages_of(self, service: str | None) -> list[Outage]:
         """Return one service's outages, or for None those of the whole incident, one for each episode."""

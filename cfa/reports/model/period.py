@@ -1,9 +1,9 @@
-"""The period that a report covers: an ISO week, a calendar month or a day, in a time zone (pure)."""
+"""The period that a report covers: a day, an ISO week, or a calendar month, quarter or year, in a time zone (pure)."""
 
 import datetime as dt
 import re
 from dataclasses import dataclass
-from typing import Self
+from typing import Literal, Self
 from zoneinfo import ZoneInfo
 
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -13,7 +13,18 @@ SEALED_SECONDS = 900.0
 
 The collector waits 10 minutes for late data, and its next sealing pass may be up to 5 minutes later.
 """
-_FORMS = "a week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16"
+Unit = Literal["day", "week", "month", "quarter", "year"]
+EXAMPLES: dict[Unit, str] = {
+    "week": "2026-W47",
+    "month": "2026-11",
+    "quarter": "2026-Q4",
+    "year": "2026",
+    "day": "2026-11-16",
+}
+_FORMS = (
+    "a week such as 2026-W47, a month such as 2026-11, a quarter such as 2026-Q4, a year such as 2026, "
+    "or a day such as 2026-11-16"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +38,7 @@ class Period:
 
     @classmethod
     def parse(cls, text: str, zone: str = "UTC") -> Self:
-        """Parse the name of a week, month or day. Raise ``ValueError`` that lists the accepted forms."""
+        """Parse the name of a period. Raise ``ValueError`` that lists the accepted forms."""
         name = re.sub(r"[-/\s]+", "-", text.strip().upper())
         try:
             if match := re.fullmatch(r"([1-9]\d{3})-?W-?(\d\d?)", name, flags=re.ASCII):
@@ -40,24 +51,50 @@ class Period:
                 after = first + dt.timedelta(days=1) if match[3] else (first + dt.timedelta(days=31)).replace(day=1)
                 name = str(first) if match[3] else f"{first:%Y-%m}"
                 return cls(name, _midnight(first, zone), _midnight(after, zone), zone)
+            if match := re.fullmatch(r"([1-9]\d{3})-?Q-?([1-4])", name, flags=re.ASCII):
+                first = dt.date(int(match[1]), 3 * int(match[2]) - 2, 1)
+                after = (first + dt.timedelta(days=3 * 31)).replace(day=1)
+                return cls(f"{match[1]}-Q{match[2]}", _midnight(first, zone), _midnight(after, zone), zone)
+            if re.fullmatch(r"[1-9]\d{3}", name, flags=re.ASCII):
+                first = dt.date(int(name), 1, 1)
+                after = first.replace(year=first.year + 1)
+                return cls(name, _midnight(first, zone), _midnight(after, zone), zone)
         except (ValueError, OverflowError) as error:
             raise ValueError(f"{text!r} does not exist: write {_FORMS} ({error})") from error
         raise ValueError(f"{text!r} is not a period: write {_FORMS}")
 
     @classmethod
-    def week_of(cls, at: float, zone: str = "UTC") -> Self:
-        """Return the ISO week that contains ``at``."""
-        return cls.parse(f"{dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone)):%G-W%V}", zone)
+    def containing(cls, at: float, unit: Unit, zone: str = "UTC") -> Self:
+        """Return the day, week, month, quarter or year that contains ``at``."""
+        local = dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone))
+        quarter = (local.month + 2) // 3
+        forms = {"day": "%Y-%m-%d", "week": "%G-W%V", "month": "%Y-%m", "quarter": f"%Y-Q{quarter}", "year": "%Y"}
+        return cls.parse(local.strftime(forms[unit]), zone)
 
     @classmethod
-    def month_of(cls, at: float, zone: str = "UTC") -> Self:
-        """Return the calendar month that contains ``at``."""
-        return cls.parse(f"{dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone)):%Y-%m}", zone)
+    def week_of(cls, at: float, zone: str = "UTC") -> Self:
+        """Return the ISO week that contains ``at``."""
+        return cls.containing(at, "week", zone)
 
     @classmethod
     def last_week(cls, now: float, zone: str = "UTC") -> Self:
         """Return the latest week whose intervals are all sealed."""
         return cls.week_of(cls.week_of(now - SEALED_SECONDS, zone).start - 1, zone)
+
+    @property
+    def unit(self) -> Unit:
+        """The kind of period, as its name shows it."""
+        if "W" in self.name:
+            return "week"
+        if "Q" in self.name:
+            return "quarter"
+        by_dashes: tuple[Unit, ...] = ("year", "month", "day")
+        return by_dashes[self.name.count("-")]
+
+    @property
+    def is_long(self) -> bool:
+        """True if it has too many days to give each a row."""
+        return self.unit in ("quarter", "year")
 
     def __str__(self) -> str:
         """Return text such as ``2026-W47, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""

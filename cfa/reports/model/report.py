@@ -15,6 +15,7 @@ from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
 from cfa.services.uptime import DowntimeRow, Uptime
+from fivenines_core.model.status_page import is_part
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -258,12 +259,17 @@ class Provenance:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServiceUptime(Uptime):
-    """A service's uptime in the period. ``planned`` has the start and end of each time of excluded work."""
+    """A service's uptime in the period. ``planned`` has the start and end of each time of excluded work.
+
+    ``service`` may be a part that the report names, such as ``api/acme``. Only then is ``has_requests`` set. If it is
+    false, the figures are those of the service's checks.
+    """
 
     service: str
     objective: float
     removed: bool = False
     planned: tuple[tuple[float, float], ...] = ()
+    has_requests: bool | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -287,6 +293,7 @@ class Downtime(DowntimeRow):
             began_at=self.began_at,
             ended_at=None if self.is_ongoing else self.ended_at,
             duration_seconds=None,
+            recovered=None,
             scope={},
             downtime_seconds=self.downtime_seconds,
             planned_downtime_seconds=self.planned_downtime_seconds,
@@ -315,13 +322,15 @@ class Report:
     * ``incidents_known``: false if incidents were not fetched.
     * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
     * ``titles``: the title of each service that has one.
-    * ``jobs``: the schedule of each service that has a heartbeat.
+    * ``jobs``: the schedule of each service that has a heartbeat; None in a public report.
     * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
     * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
-    * ``public``: it is for customers, and holds only what :mod:`cfa.reports.generating.public` names.
+    * ``public``: it is for customers, and holds only what :mod:`cfa.reports.model.public_fields` names.
     * ``names_from_data``: names such as tenants, under which clients have sent counts. They are not shown as services.
     * ``sources``: the uptime by checks, servers and clients, for the services with real traffic.
     * ``parts``: the uptime of each tenant or route, service by service, worst first.
+    * ``services``: the services and parts to which the report is limited, if any.
+    * ``missing``: notes on the records that do not reach back to the start of the period.
     """
 
     region: str
@@ -352,7 +361,7 @@ class Report:
     totals: tuple[TotalLine, ...] = ()
     off_spans: tuple[tuple[int, int], ...] = ()
     titles: dict[str, str] = field(default_factory=dict)
-    jobs: dict[str, str] = field(default_factory=dict)
+    jobs: dict[str, str | None] = field(default_factory=dict)
     trends: Trends | None = None
     locations: tuple[LocationLine, ...] = ()
     uptime: tuple[ServiceUptime, ...] = ()
@@ -363,6 +372,18 @@ class Report:
     names_from_data: tuple[str, ...] = ()
     sources: tuple[SourceHistory, ...] = ()
     parts: tuple[PartUptime, ...] = ()
+    services: tuple[str, ...] = ()
+    missing: tuple[str, ...] = ()
+
+    @property
+    def named_parts(self) -> list[str]:
+        """The parts among its ``services``. They have lines in ``uptime`` and ``downtime``, as services do."""
+        return [name for name in self.services if is_part(name)]
+
+    @property
+    def has_only_parts(self) -> bool:
+        """True if it covers no whole service, and so has nothing on probes, locations or incidents."""
+        return bool(self.services) and all(map(is_part, self.services))
 
     @property
     def outages(self) -> list[Outage]:

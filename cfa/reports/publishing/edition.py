@@ -12,7 +12,7 @@ import msgspec
 from cfa.reports.model.period import Period
 
 DESCRIPTION_FILE, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
-KEPT_WEEKS, KEPT_MONTHS = 57, 13
+KEPT_WEEKS, KEPT_MONTHS, KEPT_QUARTERS = 57, 13, 5
 """As many as the 400 days for which the counts and incidents are kept."""
 
 
@@ -31,7 +31,11 @@ class Edition(msgspec.Struct, frozen=True, kw_only=True):
 
 def edition_name(period: str, key: str) -> str:
     """Return the name of an edition's folder, which is also in the name of each of its files."""
-    return f"{period}-{key}" if key else period
+    if not key:
+        return period
+    is_year = period.isdigit()
+    # Without the word, the yearly report with the title "11 Freunde" would be taken for one of November, and deleted.
+    return f"{period}-year-{key}" if is_year else f"{period}-{key}"
 
 
 def read_edition(folder: Path) -> Edition | None:
@@ -50,8 +54,8 @@ def list_editions(root: Path) -> list[Edition]:
 
 
 def delete_old_editions(root: Path) -> None:
-    """Delete the folders of all but the newest weeks and months, complete or not."""
-    for form, kept in (("0000-W00", KEPT_WEEKS), ("0000-00", KEPT_MONTHS)):
+    """Delete the folders of all but the newest weeks, months and quarters, complete or not. Years are kept."""
+    for form, kept in (("0000-W00", KEPT_WEEKS), ("0000-00", KEPT_MONTHS), ("0000-Q0", KEPT_QUARTERS)):
         pattern = form.replace("0", "[0-9]")
         folders = [*root.glob(pattern), *root.glob(f"{pattern}-*{'[0-9a-f]' * 12}")]
         old = tuple(sorted({folder.name[: len(form)] for folder in folders})[:-kept])

@@ -14,8 +14,8 @@ BEFORE_FIRST = "before_first"
 
 
 def period_at(schedule: Schedule, at: float) -> Period:
-    """Return the schedule's week or month that contains ``at``."""
-    return (Period.month_of if schedule.unit == "month" else Period.week_of)(at, schedule.time_zone)
+    """Return the schedule's week, month, quarter or year that contains ``at``."""
+    return Period.containing(at, schedule.unit, schedule.time_zone)
 
 
 def due_at(schedule: Schedule, period: Period) -> float:
@@ -23,9 +23,9 @@ def due_at(schedule: Schedule, period: Period) -> float:
 
     With daylight saving, a skipped time becomes an hour later, and a repeated time is its first occurrence (PEP 495).
     """
-    weekday, time = parse_every(schedule.every)
-    day = period.local(period.end) + dt.timedelta(days=weekday or 0)
-    return max(day.replace(hour=time.hour, minute=time.minute).timestamp(), period.end + SEALED_SECONDS)
+    every = parse_every(schedule.every)
+    day = period.local(period.end) + dt.timedelta(days=every.days_later)
+    return max(day.replace(hour=every.time.hour, minute=every.time.minute).timestamp(), period.end + SEALED_SECONDS)
 
 
 def due_periods(schedule: Schedule, now: float) -> list[Period]:
@@ -42,8 +42,8 @@ def next_due_at(schedule: Schedule, now: float) -> float:
 
 
 def period_number(period: Period) -> int:
-    """Return 202647 for 2026-W47, and 202611 for 2026-11, whatever the schedule or the time zone."""
-    return int(period.name.replace("-", "").replace("W", ""))
+    """Return 202647 for 2026-W47, 202611 for 2026-11 and 20264 for 2026-Q4, whatever the schedule or the time zone."""
+    return int("".join(filter(str.isdigit, period.name)))
 
 
 class _Subscription(NamedTuple):

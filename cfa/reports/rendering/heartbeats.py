@@ -31,7 +31,7 @@ def job_lines(report: Report) -> list[JobLine]:
             outcome = f"{runs[name].runs_on_time:,} of {wording.counted(runs[name].runs, 'run')} on time"
         elif not report.incidents_known:
             outcome = "not known"
-        lines.append(JobLine(report.title_of(name), schedule, outcome, outages))
+        lines.append(JobLine(report.title_of(name), schedule or "", outcome, outages))
     return sorted(lines, key=lambda line: (-len(line.outages), line.title))
 
 

@@ -203,6 +203,8 @@ def _services_outcome(report: Report) -> str:
 def verdicts(report: Report) -> str:
     """Count who met their objective. Jobs are mentioned only if there is nothing else."""
     phrases = [_services_outcome(report)]
+    if idle := [report.title_of(line.service) for line in report.uptime if line.has_requests is False]:
+        phrases.append(f"no requests to {join_names(idle)} were counted")
     if tables := ranked_totals(report, "table"):
         phrases.append(f"{STORE_TITLE}, {wording.outcome('table', tables, report.title_of)}")
     best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)

@@ -8,7 +8,7 @@ from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.heartbeats import job_lines
-from cfa.reports.rendering.part_lines import missed_parts_lines
+from cfa.reports.rendering.part_lines import missed_parts_lines, named_parts_lines
 
 MAX_EXPLAINED, MAX_ROWS, MAX_NAMES, MAX_PHRASES = 3, 4, 8, 3
 """What fits a phone's screen: the services with rows, their rows together, and the items of a line."""
@@ -42,6 +42,9 @@ def build_overview(report: Report, accounts: Sequence[Account]) -> Overview:
         ("Also missed", _some(map(_mention, missed[MAX_EXPLAINED:]))),
         ("Met", _some((one.title for one in current if one.line.uptime_verdict == "met"), MAX_NAMES)),
         *_unjudged(current),
+        ("Objective", _objectives(current) if report.public or report.named_parts else ""),
+        *named_parts_lines(report),
+        ("Incomplete", " ".join(report.missing)),
         *missed_parts_lines(report, [one.line.service for one in explained]),
         *_by_requests(report),
         ("Slow", _some(f"{report.title_of(line.scope)} ({wording.share_in_time(line)})" for line in slow)),
@@ -73,6 +76,14 @@ def _unjudged(accounts: Sequence[Account]) -> Iterator[tuple[str, str]]:
         yield "Not watched long enough", _some((name for names in groups.values() for name in names), MAX_NAMES)
     else:
         yield from ((label, _some(names, MAX_NAMES)) for label, names in groups.items())
+
+
+def _objectives(accounts: Sequence[Account]) -> str:
+    """Return text such as ``99.9 % uptime (API, Shop)``. A customer cannot look it up in the configuration."""
+    titles = defaultdict(list)
+    for one in accounts:
+        titles[one.line.objective].append(one.title)
+    return ", ".join(f"{wording.percent(objective)} uptime ({_some(names)})" for objective, names in titles.items())
 
 
 def _by_requests(report: Report) -> Iterator[tuple[str, str]]:

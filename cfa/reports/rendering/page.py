@@ -7,7 +7,7 @@ from typing import Any
 import jinja2
 import numpy as np
 
-from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip
+from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip, strip_title
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, trend_wording, wording
 from cfa.reports.rendering.accounts import build_accounts
@@ -108,6 +108,7 @@ def _environment(report: Report) -> jinja2.Environment:
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
     environment.globals |= {"trend_wording": trend_wording, "weeks_chart": weeks_chart, "hours_chart": hours_chart}
     environment.globals |= {"source_chart": source_chart, "STROKES": STROKES, "WHAT_IT_SEES": WHAT_IT_SEES}
+    environment.globals["strip_title"] = strip_title
     return environment
 
 

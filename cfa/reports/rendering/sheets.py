@@ -11,6 +11,7 @@ from typing import Any
 
 from cfa.parts.book import PartUptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.public_fields import OUTAGE_COLUMNS
 from cfa.reports.model.report import (
     AvailabilityFigure,
     CoverageLine,
@@ -45,7 +46,7 @@ TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", 
 """Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
 FIRST_TRAILING = {"incidents": "failing_seconds", "outages": "downtime_seconds", "weeks": "uptime"}
 """From these on, columns go after the ``_utc`` columns, because programs may read the earlier ones by position."""
-JSON_ONLY = ("outages", "planned", "own_notes")
+JSON_ONLY = ("outages", "planned", "own_notes", "published")
 RATIO_COLUMNS = (
     "ratio",
     "low",
@@ -85,7 +86,9 @@ def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
             continue
         for field in sorted(own_fields, key=lambda candidate: candidate.default is not MISSING):
             name, hint = field.name, field.type
-            values = [getattr(row, name) for row in rows]
+            # A withheld column stays, without values, because programs may read the others by position.
+            is_withheld = report.public and table == "outages" and name not in OUTAGE_COLUMNS
+            values = [None if is_withheld else getattr(row, name) for row in rows]
             kind = next(
                 (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
             )

@@ -74,20 +74,26 @@ def exact(seconds: float | None) -> str:
 
 
 def period_name(period: Period) -> str:
-    """Return ``Week 52``, ``February 2027`` or ``Mon 16 Nov``."""
+    """Return ``Week 52``, ``February 2027``, ``Q4 2026``, ``Year 2026`` or ``Mon 16 Nov``."""
     first = period.local(period.start)
-    if "W" in period.name:
-        return f"Week {first.isocalendar().week}"
-    return f"{first:%B %Y}" if period.name.count("-") == 1 else f"{first:%a %d %b}"
+    names = {
+        "day": f"{first:%a %d %b}",
+        "week": f"Week {first.isocalendar().week}",
+        "month": f"{first:%B %Y}",
+        "quarter": f"Q{(first.month + 2) // 3} {first.year}",
+        "year": f"Year {first.year}",
+    }
+    return names[period.unit]
 
 
 def uptime_verdict(line: ServiceUptime) -> str:
     """Return ``missed 99.9 %``, ``met 99.9 %`` or why there is no verdict. A removed service's objective is not known."""
     if line.removed:
         return "removed"
-    if line.uptime_verdict != "not_enough_watched":
-        return f"{line.uptime_verdict} {percent(line.objective)}"
-    return _watched(line)
+    if line.uptime_verdict == "not_enough_watched":
+        return _watched(line)
+    verdict = f"{line.uptime_verdict} {percent(line.objective)}"
+    return f"{verdict} by checks alone" if line.has_requests is False else verdict
 
 
 def _watched(line: ServiceUptime) -> str:

@@ -10,23 +10,35 @@ import typer
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.reports.model.period import SEALED_SECONDS, Period
+from cfa.reports.model.period import EXAMPLES, SEALED_SECONDS, Period, Unit
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
+from fivenines.config.status_pages import name_problem
 from fivenines_core.model.listening import listener_url
+from fivenines_core.model.part_name import counted_form
 
 WeekOption = Annotated[
     str | None,
     typer.Option(
         "--week",
-        help="A week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16. Default: the last complete week, or month for a monthly report.",
+        help="A week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16. Default: the last complete week, or the last complete period of the chosen report.",
     ),
 ]
 MonthOption = Annotated[str | None, typer.Option("--month", help="A calendar month such as 2026-11.")]
+QuarterOption = Annotated[str | None, typer.Option("--quarter", help="A calendar quarter such as 2026-Q4.")]
+YearOption = Annotated[str | None, typer.Option("--year", help="A calendar year such as 2026.")]
+ServicesOption = Annotated[
+    list[str] | None,
+    typer.Option("--service", help="Limit the report to a service, or to a part such as api/acme. May be repeated."),
+]
+PublicOption = Annotated[
+    bool,
+    typer.Option("--public", help="With --service, write a report for customers: no notes, responses or addresses."),
+]
 ChoiceOption = Annotated[
     str | None,
     typer.Option("--report", help="A configured report, by its title or its number from 1. Default: the full report."),
@@ -37,6 +49,10 @@ def report(
     *,
     week: WeekOption = None,
     month: MonthOption = None,
+    quarter: QuarterOption = None,
+    year: YearOption = None,
+    services: ServicesOption = None,
+    public: PublicOption = False,
     choice: ChoiceOption = None,
     formats: Annotated[
         list[str] | None,
@@ -59,7 +75,7 @@ def report(
 ) -> None:
     """Write an availability report for a week, a month or a day.
 
-    The report shows how available each service was to its customers.
+    The report shows how available each service was to its customers. It may also cover a quarter or a year.
 
     Example: fivenines report --format html,csv --out reports
     """
@@ -67,15 +83,33 @@ def report(
 
     settings = load_effective_config(config)
     format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
+    is_on_demand = bool(services) or public
+    if is_on_demand and (send or choice is not None):
+        fail("fivenines report: --report and --send are for configured reports; leave out --service and --public")
     try:
-        chosen = _choose_report(settings.cfa, choice, send=send)
+        if is_on_demand:
+            chosen = _report_on_demand(settings.cfa, services or [], public=public)
+        else:
+            chosen = _choose_report(settings.cfa, choice, send=send)
         check_formats(format_names)
-        content = _load_report(settings, chosen, _parse_period(week, month, chosen.time_zone), history)
+        period = _parse_period({"week": week, "month": month, "quarter": quarter, "year": year}, chosen.time_zone)
+        content = _load_report(settings, chosen, period, history, services or [])
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
     _write_files(content, chosen.key, format_names, out or Path("reports", REGION.get() or ""))
     if send and not asyncio.run(_send(settings, chosen, content)):
         raise typer.Exit(1)
+
+
+def _report_on_demand(cfa: CfaConfig, services: list[str], *, public: bool) -> ReportConfig:
+    """Return the settings for a report of these services and parts, or raise ``ValueError``."""
+    if not services:
+        raise ValueError("a public report must name what its readers may see; add --service NAME")
+    names = tuple(map(counted_form, services))
+    for name in names:
+        if problem := name_problem(name, cfa.inventory):
+            raise ValueError(problem)
+    return cfa.default_report.model_copy(update={"only": names, "public": public})
 
 
 def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportConfig:
@@ -98,37 +132,53 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
     return found[0]
 
 
-def _parse_period(week: str | None, month: str | None, zone: str) -> Period | None:
-    if month is None:
-        return None if week is None else Period.parse(week, zone)
-    if week is not None:
-        raise ValueError("give either --week or --month")
-    period = Period.parse(month, zone)
-    if period != Period.month_of(period.start, zone):
-        raise ValueError(f"{month!r} is not a month: write it like 2026-11, or use --week")
+def _parse_period(options: dict[Unit, str | None], zone: str) -> Period | None:
+    """Return the period that one of the options names, if any does. ``--week`` takes every kind of period."""
+    given = {unit: text for unit, text in options.items() if text is not None}
+    if not given:
+        return None
+    if len(given) > 1:
+        raise ValueError("give either " + " or ".join(f"--{unit}" for unit in given))
+    unit, text = given.popitem()
+    period = Period.parse(text, zone)
+    if unit not in ("week", period.unit):
+        raise ValueError(f"{text!r} is not a {unit}: write it like {EXAMPLES[unit]}, or use --week")
     return period
 
 
-def _load_report(settings: Config, chosen: ReportConfig, given: Period | None, history: str | None) -> Report:
+def _load_report(
+    settings: Config, chosen: ReportConfig, given: Period | None, history: str | None, services: list[str]
+) -> Report:
     period = given or period_at(chosen, period_at(chosen, time.time() - SEALED_SECONDS).start - 1)
     with spinner(f"Reading the ledger for {period.name}"):
         if history is not None:
             content = _from_history(settings, history, chosen, period)
         else:
-            content = _from_engine(settings.cfa, chosen, period)
+            content = _from_engine(settings.cfa, chosen, period, services)
     has_results = content.figures or any(total.n for total in content.totals)
-    if given is None and not (has_results or chosen.public) and settings.cfa.inventory.expects_results:
+    if (
+        given is None
+        and not (has_results or chosen.public or content.named_parts)
+        and settings.cfa.inventory.expects_results
+    ):
         fail(_no_results_message(chosen.unit, period, period_at(chosen, time.time())))
     return content
 
 
-def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period) -> Report:
-    """Fetch a report. A chosen one has its own route: an older engine would ignore a parameter, and tell everything."""
+def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services: list[str]) -> Report:
+    """Fetch the report of the ``services`` as they were typed, or else the chosen one."""
     from cfa.reports.generating.files import fetch_report  # noqa: PLC0415
 
     url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
-    path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
-    return asyncio.run(fetch_report(url, period.name, headers, path=path))
+    if not services:
+        path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
+        return asyncio.run(fetch_report(url, period.name, headers, path=path))
+    query = {"service": services, "public": "true" if chosen.public else "false"}
+    content = asyncio.run(fetch_report(url, period.name, headers, query=query))
+    # An older engine ignores the parameters, and tells everything.
+    if not content.services:
+        raise ValueError(f"the alarm engine at {url} is too old for --service; upgrade and restart it")
+    return content
 
 
 def _write_files(content: Report, key: str, formats: list[str], out: Path) -> None:

@@ -3,13 +3,9 @@
 import csv
 import random
 import re
-import subprocess
-import zipfile
 from dataclasses import replace
-from pathlib import Path
 
 import msgspec
-import pyarrow.parquet as pq
 import pytest
 
 from cfa.config.report import FORMATS
@@ -25,9 +21,9 @@ from cfa.services.book import UptimeRecord
 from cfa.statistics.spans import Stretch
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from tests.cfa.detectors.checks import story
+from tests.cfa.reports.report_files import text_of
 from tests.cfa.sample_company import INCIDENTS, UPDATE, company_report
 from tests.cfa.sample_report import WEEK, at, outage, record_of, rows
-from tests.dashboards.peers import program
 
 CHECK = MonitoredCheck(id="home", interval_seconds=60, timeout_seconds=10)
 INVENTORY = Inventory(
@@ -63,15 +59,6 @@ def report_of(*outages, period=WEEK, incidents=(), watched=None, now=None) -> Re
 
 def mail(report: Report) -> str:
     return render_mail_body(report, "")[0]
-
-
-def text_of(path: Path) -> str:
-    if path.suffix == ".pdf":
-        return subprocess.check_output([program("pdftotext"), "-layout", path, "-"]).decode()
-    if path.suffix == ".xlsx":
-        with zipfile.ZipFile(path) as book:
-            return "".join(book.read(name).decode() for name in book.namelist()).replace("_xlnm._FilterDatabase", "")
-    return str(pq.read_table(path).to_pylist()) if path.suffix == ".parquet" else path.read_text("utf-8-sig")
 
 
 @pytest.mark.slow

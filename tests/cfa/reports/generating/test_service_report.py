@@ -2,6 +2,7 @@
 
 import csv
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -95,7 +96,8 @@ async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world
     alone = await report_of(world)
     await world.ingest([*check("mail", 0, DOWN, 5), Reading(series=make_series(), at=WEEK.start, counts=DOWN)])
     audience = Audience(services=("shop",))
-    assert await compute_report(CfaConfig(), WEEK, world.reader, (), alone.computed_at, audience=audience) == alone
+    selected = await compute_report(CfaConfig(), WEEK, world.reader, (), alone.computed_at, audience=audience)
+    assert selected == replace(alone, services=("shop",))
 
 
 async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Path) -> None:

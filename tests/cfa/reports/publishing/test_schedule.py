@@ -57,7 +57,7 @@ def test_receivers_are_written_in_a_few_words() -> None:
 @pytest.mark.parametrize(
     ("setting", "remedy"),
     [
-        ("every: year", "monday 08:00"),
+        ("every: decade", "monday 08:00"),
         ("every: monday 25:00", "monday 08:00"),
         ("time_zone: Tokyo", "Asia/Tokyo"),
         ("to: boss.example.org", "boss@example.org"),

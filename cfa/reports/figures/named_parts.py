@@ -1,0 +1,76 @@
+"""List the parts that a report names, such as ``api/acme``, like services of their own (pure).
+
+All tenants share their service's incidents. So a part's figures and times come from its own timeline, and an incident
+adds only the updates that were addressed to the part.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, replace
+
+from cfa.parts.book import PartBook
+from cfa.parts.counts import PartCounts
+from cfa.reports.figures.accounting import UPTIME_NOTES
+from cfa.reports.figures.downtime import least_budget_first
+from cfa.reports.figures.retention import missing_records
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import SEALED_SECONDS
+from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.services.book import UptimeBook
+from cfa.services.uptime import DowntimeRow
+from cfa.statistics.spans import clip
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.subject import owner_of, part_of
+
+
+def add_named_parts(
+    report: Report, book: UptimeBook, counts: PartCounts, incidents: Sequence[ReportedIncident]
+) -> Report:
+    """Return the report with the uptime and the downtime of each part that it names."""
+    span = (report.start, report.end)
+    books = {service: PartBook(book, counts, service, span) for service in counts.services}
+    by_id = {incident.id: incident for incident in incidents}
+    lines = list(report.uptime)
+    rows = list(report.downtime)
+    for name in report.named_parts:
+        parts = books[owner_of(name)]
+        timeline = parts.timeline(part_of(name))
+        objective = book.inventory.services[owner_of(name)].objective
+        lines.append(
+            ServiceUptime(
+                **asdict(timeline.uptime(*span, objective)),
+                service=name,
+                objective=objective,
+                planned=tuple(clip(timeline.planned, *span)),
+                has_requests=parts.has_requests(part_of(name)),
+            )
+        )
+        rows += _own_rows(name, timeline.rows(*span), by_id)
+    missing = (*report.missing, *missing_records(book, counts.services, report.span))
+    notes = UPTIME_NOTES if report.has_only_parts else (*UPTIME_NOTES, *report.accounting)
+    return replace(
+        report,
+        uptime=tuple(sorted(lines, key=least_budget_first)),
+        downtime=tuple(rows),
+        titles=report.titles | {name: _title(name, report, book.inventory) for name in report.named_parts},
+        accounting=tuple(dict.fromkeys(notes)),
+        missing=tuple(dict.fromkeys(missing)),
+        provisional=report.provisional or book.at < report.end + SEALED_SECONDS,
+    )
+
+
+def _own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]) -> Iterator[Downtime]:
+    for row in rows:
+        incident = incidents.get(row.incident or "")
+        if incident and incident.folded_into:
+            incident = incidents.get(incident.folded_into, incident)
+        updates = incident.updates_for(name) if incident else ()
+        yield replace(Downtime(**asdict(row)), service=name, incident=None, updates=updates)
+
+
+def _title(name: str, report: Report, inventory: Inventory) -> str:
+    """Return the service's title. The part's name is added where a reader could take it for another line."""
+    title = inventory.title_of(owner_of(name))
+    of_same_service = [other for other in report.services if owner_of(other) == owner_of(name)]
+    if report.public and len(of_same_service) == 1:
+        return title
+    return f"{title} ({part_of(name)})"

@@ -1,0 +1,40 @@
+"""Take the planned work on single parts out of a whole service's lines, as it concerns one tenant only (pure).
+
+The uptime and the downtime stay as they are. Only the mention of the downtime that such work has excused is removed.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from cfa.reports.model.report import Downtime, Report
+from cfa.services.book import UptimeBook
+from cfa.services.uptime import DowntimeRow
+
+
+def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
+    """Return a report of whole services with only the planned downtime that all their customers may know of."""
+    lines = []
+    rows: list[Downtime] = []
+    for line in report.uptime:
+        own_rows = [row for row in report.downtime if row.service == line.service]
+        evidence = book.evidence(line.service, book.sources_of(line.service))
+        common_work = [work for work in evidence.planned if "table" not in work.scope]
+        if len(common_work) == len(evidence.planned):
+            lines.append(line)
+            rows += own_rows
+            continue
+        common = replace(evidence, planned=common_work).timeline()
+        figures = common.uptime(report.start, report.end, line.objective)
+        lines.append(replace(line, planned_downtime_seconds=figures.planned_downtime_seconds))
+        rows += _with_planned_downtime_of(common.rows(report.start, report.end), own_rows)
+    return replace(report, uptime=tuple(lines), downtime=tuple(rows))
+
+
+def _with_planned_downtime_of(common: Sequence[DowntimeRow], rows: Sequence[Downtime]) -> Iterator[Downtime]:
+    """Yield the rows with no more planned downtime than the ``common`` ones have then. Empty rows are left out."""
+    excused = [row for row in common if row.planned_downtime_seconds]
+    for row in rows:
+        during = (other for other in excused if other.began_at < row.ended_at and row.began_at < other.ended_at)
+        seconds = min(row.planned_downtime_seconds, sum((other.planned_downtime_seconds for other in during), 0.0))
+        if row.downtime_seconds or seconds:
+            yield replace(row, planned_downtime_seconds=seconds)
