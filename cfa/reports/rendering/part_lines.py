@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 
 from cfa.parts.summary import summary_of
 from cfa.reports.model.report import Report
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.subject import part_of
 
 MAX_SERVICES = 3
 
@@ -17,17 +17,17 @@ def parts_line(report: Report, service: str) -> str:
 
 def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the summary's lines on what the figures of the report's named parts rest on."""
-    whose = "your" if report.public else "the part's"
-    busy = [report.title_of(line.service) for line in report.uptime if line.has_requests]
-    if busy:
-        yield "Measured", f"Of the requests to {join_names(busy)}, only {whose} own are considered."
     for line in report.uptime:
-        if line.has_requests is False:
-            result = "there is no figure" if line.uptime is None else "the figure is that of the service's checks alone"
-            yield (
-                "No requests",
-                f"None of {whose} requests to {report.title_of(line.service)} were counted, so {result}.",
-            )
+        if line.service not in report.named_parts:
+            continue
+        title = report.title_of(line.service)
+        part = part_of(line.service)
+        if line.has_requests:
+            yield title, f"Only the requests for “{part}” are considered, together with any checks of the service."
+        elif line.uptime is None:
+            yield title, f"No requests for “{part}” were counted, so there is no figure."
+        else:
+            yield title, f"No requests for “{part}” were counted, so the figure is that of the service's checks alone."
 
 
 def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[tuple[str, str]]:

@@ -52,5 +52,7 @@ def _uptime_axis(floor: float) -> Iterator[str]:
 def _time_axis(source: SourceHistory, period: Period) -> Iterator[str]:
     seconds = len(source.steps) * source.step_seconds
     for fraction, anchor in ((0.0, "start"), (0.5, "middle"), (1.0, "end")):
-        label = period.format_time(source.start + fraction * seconds)
+        at = source.start + fraction * seconds
+        is_by_day = source.step_seconds >= 86_400
+        label = f"{period.local(at):%d %b %Y}" if is_by_day else period.format_time(at)
         yield svg_text(fraction * _PLOT_WIDTH, _PLOT_HEIGHT + 20, label, anchor)

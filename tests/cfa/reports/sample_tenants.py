@@ -106,9 +106,9 @@ ACMES_DOWNTIME = 30 + 600 + 240
 MARKERS = (
     *("zebra", "tenants", "918273", SHARED.id, OF_CHECKS.id, "10.9.8.7"),
     *(f"marker-{what}" for what in ("person", "note", "path", "response", "zone", "update", "page")),
-    *(str(WORK_ON_ZEBRA), "03:41", "2713.0", "45 min 13 s"),
+    *(str(WORK_ON_ZEBRA), "Feb 03:41", "2713", "45 min 13 s"),
 )
-MARKERS_OF_ZEBRAS_OUTAGE = (str(ZEBRA_FAILS), "09:17", "7351.0", "3675.5", "1 h 1 min")
+MARKERS_OF_ZEBRAS_OUTAGE = (str(ZEBRA_FAILS), "Feb 09:17", "7351", "3675.5", "1 h 1 min")
 """It is downtime of the whole service too."""
 
 
