@@ -1,9 +1,8 @@
 """Fetch a status page's summary from the alarm engine, and cache it briefly (shell)."""
 
 import asyncio
-import contextlib
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Protocol
@@ -13,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboards.status.budget import TimeBudget, now
-from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_part, main_page
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_part
 from fivenines_core.wire.public_status import Service, Summary
 
 logger = logging.getLogger("dashboards")
@@ -95,13 +94,17 @@ class SummarySource:
             return await self._look_up(name)
         return None if snapshot.has_history else _without_data(name)
 
-    async def _look_up(self, name: str) -> Service:
+    async def _look_up(self, name: str) -> Service | None:
         """Fetch a service that is beyond the main page's limit. These queue one at a time, to leave room for pages."""
-        with contextlib.suppress(TimeoutError):
+        try:
             async with asyncio.timeout(WAIT_SECONDS), self._lookup_lock:
-                if summary := await self._read(main_page([name])):
-                    return summary.services[0]
-        return _without_data(name)
+                response = await self._ask_engine(service=name, configured="true")
+        except TimeoutError:
+            return _without_data(name)
+        if response.status == 404:
+            return None
+        summary = _decode(response)
+        return summary.services[0] if summary else _without_data(name)
 
     def _start_refresh(self) -> asyncio.Task[None]:
         if self._refreshing is None or self._refreshing.done():
@@ -109,23 +112,21 @@ class SummarySource:
         return self._refreshing
 
     async def _refresh(self) -> None:
-        summary = await self._read(self._page)
+        if self._page.name == MAIN_PAGE:
+            response = await self._ask_engine(service=self._page.services)
+        else:
+            response = await self._ask_engine(page=self._page.name)
+        summary = _decode(response)
         self._refreshed_at = now()
         if summary is None:
             self._snapshot = _outdated(self._snapshot)
         else:
             self._snapshot = Snapshot(replace(summary, title=self._page.title), is_current=True)
 
-    async def _read(self, page: StatusPage) -> Summary | None:
+    async def _ask_engine(self, **query: str | Sequence[str]) -> EngineResponse:
         async with self._budget.turn():
             with self._budget.spending():
-                return _decode(await self._fetch(_engine_path(page), TIMEOUT_SECONDS))
-
-
-def _engine_path(page: StatusPage) -> str:
-    if page.name == MAIN_PAGE:
-        return "/v1/status-page?" + urlencode({"service": page.services}, doseq=True)
-    return "/v1/status-page?" + urlencode({"page": page.name})
+                return await self._fetch(f"/v1/status-page?{urlencode(query, doseq=True)}", TIMEOUT_SECONDS)
 
 
 def _decode(response: EngineResponse) -> Summary | None:
