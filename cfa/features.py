@@ -17,6 +17,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
+from cfa.api.status_page import StatusPageApi
 from cfa.config.fire_drill import FireDrill
 from cfa.engine.background import Work
 from cfa.engine.engine import Engine
@@ -25,6 +26,13 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.incidents.actions import OperatorAction
 from cfa.services.live import LiveUptime
 from cfa.state.database import StateStore
+from fivenines_core.wire.api_subscriptions import (
+    CONFIRM_PATH,
+    REMOVE_SUBSCRIBER_PATH,
+    SUBSCRIBE_PATH,
+    SUBSCRIBERS_PATH,
+    UNSUBSCRIBE_PATH,
+)
 
 if TYPE_CHECKING:
     from cfa.deployments.gate.routes import GateApi
@@ -32,6 +40,7 @@ if TYPE_CHECKING:
     from cfa.detectors.counters.routes import TablesApi
     from cfa.fire_drills.runner import FireDrillRunner
     from cfa.reports.routes import ReportsApi
+    from cfa.subscriptions.service import Subscriptions
 
 MITIGATION_JOURNAL = "mitigation.json"
 
@@ -47,6 +56,7 @@ class Features:
     engine: Engine
     store: StateStore
     uptime: LiveUptime
+    status_pages: StatusPageApi
     registry: CollectorRegistry
     store_name: str
     clock: Callable[[], float]
@@ -69,6 +79,11 @@ class Features:
         router.add_get("/v1/reports/{period}/{file}", _on_request(lambda: self._reports.get_file))
         router.add_get("/v1/tables", _on_request(lambda: self._tables.tables))
         router.add_get("/v1/tables/{name}", _on_request(lambda: self._tables.table))
+        router.add_post(SUBSCRIBE_PATH, _on_request(lambda: self._subscriptions.api.subscribe))
+        router.add_post(CONFIRM_PATH, _on_request(lambda: self._subscriptions.api.confirm))
+        router.add_post(UNSUBSCRIBE_PATH, _on_request(lambda: self._subscriptions.api.unsubscribe))
+        router.add_get(SUBSCRIBERS_PATH, _on_request(lambda: self._subscriptions.api.list_subscribers))
+        router.add_post(REMOVE_SUBSCRIBER_PATH, _on_request(lambda: self._subscriptions.api.remove_subscriber))
 
     async def load_tasks(self, connect: Callable[[str], CollectorClient]) -> dict[str, Work]:
         """Load the features that are configured or have stored work, and return the background tasks by name."""
@@ -78,6 +93,7 @@ class Features:
             "mitigator": self.mitigator.run if self._is_mitigating else _do_nothing,
             "fire-drills": self._drills.run if has_drills else self._run_drills_once_requested,
             "weekly-report": self._schedule_reports(),
+            "subscriptions": await self._load_subscriptions(),
         }
         if config.counters_feed is not None:
             tasks["tables"] = await self._open_counter_pipeline(connect(config.counters_feed))
@@ -176,6 +192,23 @@ class Features:
         from cfa.reports.publishing.weekly import ScheduledReports
 
         return ScheduledReports(config, store, self.uptime.record, self.clock, self.permit).run
+
+    # --- subscriptions by mail ---
+
+    @cached_property
+    def _subscriptions(self) -> "Subscriptions":
+        from cfa.subscriptions.service import Subscriptions
+
+        return Subscriptions(self.engine, self.store, self.status_pages, self.permit)
+
+    async def _load_subscriptions(self) -> Work:
+        config, store = self.engine.config, self.store
+        await store.run(store.keep_subscriptions_of, [page.name for page in config.status_pages])
+        if not config.has_subscriptions and not await store.run(store.has_subscription_rows):
+            return _do_nothing
+        await self._subscriptions.book.load()
+        self.registry.register(self._subscriptions)
+        return self._subscriptions.run
 
     # --- request counters of tables ---
 

@@ -220,8 +220,9 @@ async def build(
             ledger_tls=ledger_tls,
         )
         app = _build_application(engine, api, ledger_tls)
+        store_name = api.services.catalogue.store
         features = Features(
-            engine, store, uptime, registry, api.services.catalogue.store, ports.clock, permit, ports.call_hook
+            engine, store, uptime, api.status_pages, registry, store_name, ports.clock, permit, ports.call_hook
         )
         features.add_routes(app.router)
         if pair is not None:

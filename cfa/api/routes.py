@@ -43,6 +43,7 @@ from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health
 from fivenines_core.wire.api_status import Status
+from fivenines_core.wire.api_subscriptions import VISITOR_PATHS
 from fivenines_core.wire.ping import PING_PATH
 
 logger = logging.getLogger("cfa.api")
@@ -62,7 +63,7 @@ def build_access(config: CfaConfig) -> AccessPolicy:
 
 
 class Api:
-    """The HTTP API. Only operators' actions and the pings of jobs change the engine or the database."""
+    """The HTTP API. Only operators' actions, the pings of jobs and subscriptions change the engine or the database."""
 
     def __init__(
         self,
@@ -84,14 +85,15 @@ class Api:
         self._delivery = delivery
         self._failed_tasks = failed_tasks
         self._status: tuple[float, Status] | None = None
-        self._in_flight = 0
+        self._in_flight: Counter[str] = Counter()
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._with_health)
         daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
         self.status_pages = StatusPageApi(engine, store, self.services, daily_counts)
         self._by_location: ByLocationApi | None = None
-        self._people = PeopleApi(engine, store, build_access(engine.config), self.operators.submit)
+        self._access = build_access(engine.config)
+        self._people = PeopleApi(engine, store, self._access, self.operators.submit)
 
     def application(self) -> web.Application:
         """Build the aiohttp application."""
@@ -128,7 +130,9 @@ class Api:
         try:
             if request.path == PING_PATH:  # it checks the job's token
                 return await handler(request)
-            if request.path in OWN_PROOF_PATHS:
+            if request.path in VISITOR_PATHS:
+                self._access.check_read(request)
+            if request.path in (*OWN_PROOF_PATHS, *VISITOR_PATHS):
                 await request.read()
                 return await handler(request)
             await self._people.authorize(request)
@@ -144,10 +148,11 @@ class Api:
         """Limit the number of concurrent requests, and turn errors into JSON responses."""
         if request.path == PING_PATH:  # pings have their own queue, because many jobs report in the same second
             return await handler(request)
-        if self._in_flight >= MAX_CONCURRENT_REQUESTS:
+        callers = "visitors" if request.path in VISITOR_PATHS else "team"  # each have their own slots
+        if self._in_flight[callers] >= MAX_CONCURRENT_REQUESTS:
             self.refused["busy"] += 1
             return _error_response(503, "busy: try again in a second")
-        self._in_flight += 1
+        self._in_flight[callers] += 1
         try:
             return await handler(request)
         except web.HTTPException as error:
@@ -159,7 +164,7 @@ class Api:
             logger.exception("%s %s failed", request.method, request.path)
             return _error_response(500, "the alarm engine could not answer: its log says why")
         finally:
-            self._in_flight -= 1
+            self._in_flight[callers] -= 1
 
     async def status(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/status``."""

@@ -246,6 +246,11 @@ class Engine:
         has_just_started = self._monotonic() - self._started_at < FIRST_READ_SECONDS
         return has_just_started and not self._has_read_backlog
 
+    @property
+    def is_replaying(self) -> bool:
+        """True until the evaluator has repeated the entries and actions that were stored after its snapshot."""
+        return self._replay.is_behind(self.cursor) or self._actions.is_replaying
+
     def can_save(self) -> bool:
         """Return False while commits fail, even with the database held in memory. Nobody can be paged in that state."""
         return self.committer.error is None
@@ -509,7 +514,7 @@ class Engine:
     async def _step_jobs(self) -> None:
         """Apply pings and check the deadlines of jobs, unless a replay has yet to reach the stored state."""
         has_jobs = self.config.jobs or self.evaluator.jobs.open
-        if not has_jobs or self._replay.is_behind(self.cursor) or self._actions.is_replaying:
+        if not has_jobs or self.is_replaying:
             return
         await self.pings.step(self._save_jobs)
         # Normally a feed entry sets the clock and ends the replay. If only jobs are configured, no entry will arrive.

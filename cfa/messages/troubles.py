@@ -99,6 +99,12 @@ WORDING = {
         "supply or correct its file or key; `fivenines config check --ask` then tests it",
         "usable again",
     ),
+    TroubleKind.SUBSCRIBER_MAIL_FAILED: Wording(
+        "mail to subscribers",
+        "fivenines cannot mail the subscribers of its status pages",
+        "Customers may miss what you publish.",
+        "check the mail server, its login, and that it relays to outside addresses",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

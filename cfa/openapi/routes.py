@@ -16,6 +16,13 @@ from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUs
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
+from fivenines_core.wire.api_subscriptions import (
+    Accepted,
+    RemoveSubscriberBody,
+    SubscribeBody,
+    SubscriberList,
+    TokenBody,
+)
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.incident import IncidentRecord, Severity
@@ -133,6 +140,21 @@ ROUTES = (
         body=shapes.Author,
         access="operator",
         statuses=(201,),
+    ),
+    # Subscriptions
+    Route("POST /v1/subscriptions/request", "Ask to subscribe", Accepted, body=SubscribeBody, errors=(404, 415, 429)),
+    Route("POST /v1/subscriptions/confirm", "Confirm a subscription", Accepted, body=TokenBody, errors=(404, 415, 429)),
+    Route("POST /v1/subscriptions/cancel", "Unsubscribe", Accepted, body=TokenBody, errors=(404, 415)),
+    Route(
+        "GET /v1/subscribers", "List subscribers", SubscriberList, {"page": str}, access="operator token", errors=(404,)
+    ),
+    Route(
+        "POST /v1/subscribers/remove",
+        "Remove a subscriber",
+        SubscriberList,
+        body=RemoveSubscriberBody,
+        access="operator token",
+        errors=(404,),
     ),
     # People
     Route("GET /v1/users", "List users", shapes.Users, access="operator token"),

@@ -23,6 +23,7 @@ from cfa.state.people_rows import LINK_SECONDS
 from fivenines_core.io.access import READ_METHODS, AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.wire.api_requests import NewUser
+from fivenines_core.wire.api_subscriptions import SUBSCRIBERS_PATH
 from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, SignIn, User
 
 OWN_PROOF_PATHS = ("/v1/sign-in", "/v1/session", "/v1/acknowledge")
@@ -63,8 +64,8 @@ class PeopleApi:
         router.add_post("/v1/acknowledge", self._acknowledge)
 
     async def authorize(self, request: web.Request) -> None:
-        """Raise :class:`RequestRejected` unless a token or a session allows the request. Only the token manages users."""
-        if request.path.startswith("/v1/users"):
+        """Raise :class:`RequestRejected` unless a token or a session allows the request. Only the token manages people."""
+        if request.path.startswith(("/v1/users", SUBSCRIBERS_PATH)):
             self._access.check_write(request)
         elif not _session_of(request):
             self._access.check(request)

@@ -41,6 +41,8 @@ from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
 from cfa.state.replica_rows import ReplicaRows
 from cfa.state.salvage import UNREADABLE
+from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
+from cfa.state.subscription_rows import SubscriptionRows
 
 __all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
 
@@ -116,7 +118,7 @@ class Commit:
     has_seen_restore: bool = False
 
 
-class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, ReplicaRows):
+class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -345,7 +347,7 @@ def _create_schema(database: sqlite3.Connection) -> None:
     database.executescript(_SCHEMA)
     if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE)
+    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS)
     create_outages(database)
 
 

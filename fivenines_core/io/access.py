@@ -64,7 +64,12 @@ class AccessPolicy:
         """Raise :class:`RequestRejected` unless the client may read (GET, HEAD) or write (any other method)."""
         if request.method not in READ_METHODS:
             self.check_write(request)
-        elif request.path not in self.public and not self.may_read(request):
+        elif request.path not in self.public:
+            self.check_read(request)
+
+    def check_read(self, request: web.Request) -> None:
+        """Raise :class:`RequestRejected` unless the client may read, whatever its method."""
+        if not self.may_read(request):
             raise _unauthorized(self.read)
 
     def check_write(self, request: web.Request) -> None:

@@ -23,6 +23,7 @@ class TroubleKind(StrEnum):
     COUNTERS_UNREADABLE = "counters_unreadable"
     RELOAD_REJECTED = "reload_rejected"
     DESTINATION_UNUSABLE = "destination_unusable"
+    SUBSCRIBER_MAIL_FAILED = "subscriber_mail_failed"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 

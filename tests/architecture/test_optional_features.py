@@ -10,7 +10,7 @@ from tests.ports import free_port
 
 OPTIONAL = {
     "canary": "dynamodb joining probes.function reporting.jetstream",
-    "cfa": "bulk deployments detectors.counters detectors.store fire_drills openapi pagerduty reports standby",
+    "cfa": "bulk deployments detectors.counters detectors.store fire_drills openapi pagerduty reports standby subscriptions",
     "cluster": "api contract node storage",
     "collector": "audit bulk.store customers.metric_receivers export gateway.routes history jetstream scrape",
     "dashboards": "boards rules",

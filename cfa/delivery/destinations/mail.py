@@ -143,21 +143,9 @@ class SmtpDestination:
 
 async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
     """Send one mail, and return the SMTP code and text of each rejected recipient. Raises ``DeliveryFailed``."""
-    password = config.password if config.password_file is None else read_secret(config.password_file)
     try:
-        client = aiosmtplib.SMTP(
-            hostname=config.host,
-            username=config.username,
-            password=password,
-            local_hostname=await in_own_thread(ehlo_name),
-            timeout=CONNECT_SECONDS,
-            use_tls=config.security == "tls",
-            start_tls=config.security == "starttls",
-            tls_context=None if config.security == "plain" else client_tls(config.ca_file),
-        )
-        connection = await _connect(config.host, config.port or PORTS[config.security])
+        client = await open_session(config)
         try:
-            await client.connect(sock=connection)
             refused, _ = await client.send_message(
                 message, sender=config.sender, recipients=recipients, timeout=RESPONSE_SECONDS
             )
@@ -175,6 +163,27 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
     except (aiosmtplib.SMTPException, OSError) as error:
         raise DeliveryFailed(str(error) or type(error).__name__) from None
     return {name: (response.code, response.message) for name, response in refused.items()}
+
+
+async def open_session(config: SmtpConfig) -> aiosmtplib.SMTP:
+    """Connect and log in. Raises ``DeliveryFailed``, ``OSError`` or an exception of aiosmtplib."""
+    password = config.password if config.password_file is None else read_secret(config.password_file)
+    client = aiosmtplib.SMTP(
+        hostname=config.host,
+        username=config.username,
+        password=password,
+        local_hostname=await in_own_thread(ehlo_name),
+        timeout=CONNECT_SECONDS,
+        use_tls=config.security == "tls",
+        start_tls=config.security == "starttls",
+        tls_context=None if config.security == "plain" else client_tls(config.ca_file),
+    )
+    connection = await _connect(config.host, config.port or PORTS[config.security])
+    with contextlib.ExitStack() as on_failure:
+        on_failure.callback(client.close)
+        await client.connect(sock=connection)
+        on_failure.pop_all()
+    return client
 
 
 async def _connect(host: str, port: int) -> socket.socket:
@@ -222,8 +231,8 @@ def message_id(sender: str, key: str) -> str:
     return f"<{hashlib.sha256(key.encode()).hexdigest()[:32]}@{sender.rsplit('@', 1)[-1]}>"
 
 
-class _IdHeader(UnstructuredHeader, BaseHeader):
-    """A header that lists message ids, one on each line and unencoded.
+class UnencodedHeader(UnstructuredHeader, BaseHeader):
+    """A header that lists message ids or URLs, one on each line and unencoded.
 
     Older Pythons encode a long id when they fold the line, and mail clients then lose the thread (RFC 2047 §5).
     """
@@ -256,8 +265,8 @@ def build_mail(
         own_position = root_ids.index(message["Message-ID"])
         parent_ids = root_ids[:own_position]
     if parent_ids:
-        message["In-Reply-To"] = _IdHeader("In-Reply-To", parent_ids[-1])
-        message["References"] = _IdHeader("References", " ".join(parent_ids))
+        message["In-Reply-To"] = UnencodedHeader("In-Reply-To", parent_ids[-1])
+        message["References"] = UnencodedHeader("References", " ".join(parent_ids))
 
     content = compose(notification, context)
     urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"

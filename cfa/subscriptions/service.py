@@ -1,0 +1,51 @@
+"""Assemble the parts of subscriptions, run their tasks and export their metrics (shell)."""
+
+import asyncio
+from collections.abc import Callable, Iterator
+
+from prometheus_client.core import Metric
+from prometheus_client.registry import Collector
+
+from cfa.api.status_page import StatusPageApi
+from cfa.engine.engine import Engine
+from cfa.state.database import StateStore
+from cfa.statistics.metric_families import counter, gauge
+from cfa.subscriptions.book import SubscriptionBook
+from cfa.subscriptions.routes import SubscriptionsApi
+from cfa.subscriptions.sender import Sender
+from cfa.subscriptions.watcher import PageWatcher
+
+FORGET_EVERY_SECONDS = 600.0
+
+
+class Subscriptions(Collector):
+    """The whole feature. While it is not configured, it sends nothing, and only looks after the stored addresses."""
+
+    def __init__(self, engine: Engine, store: StateStore, pages: StatusPageApi, permit: Callable[[], float]) -> None:
+        config = engine.config
+        self._clock = engine.now
+        self.book = SubscriptionBook(store, config.status_pages)
+        self.api = SubscriptionsApi(config, self.book, engine.now)
+        self._watcher = PageWatcher(engine, pages, self.book)
+        self._sender: Sender | None = None
+        if config.has_subscriptions:
+            is_current = self._watcher.is_current
+            self._sender = Sender(config, self.book, clock=engine.now, permit=permit, is_current=is_current)
+
+    async def run(self) -> None:
+        """Run until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            if self._sender is not None:
+                tasks.create_task(self._watcher.run())
+                tasks.create_task(self._sender.run())
+            while True:
+                await self.book.forget_expired(self._clock())
+                await asyncio.sleep(FORGET_EVERY_SECONDS)
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the totals. They name no page, because a page's name is its only protection."""
+        yield gauge("cfa_subscribers", "Confirmed subscriptions to status pages", self.book.subscriber_count)
+        queued = sum(len(each.mailings.queue) for each in self.book.lists.values() if each.subscribers)
+        yield gauge("cfa_subscriber_mailings_pending", "Mailings that have not reached all subscribers", queued)
+        if self._sender is not None:
+            yield counter("cfa_subscriber_mails", "Attempts to mail a subscriber", self._sender.results, "result")
