@@ -181,7 +181,14 @@ ROUTES = (
     # Reports
     Route("GET /v1/reports", "List reports, newest first", Reports),
     Route("GET /v1/reports/{period}/{file}", "Download a report's file", "*/*"),
-    Route("GET /v1/report", "Compute a report", AnyObject, {"week": Period}, required="week", errors=(502,)),
+    Route(
+        "GET /v1/report",
+        "Compute a report",
+        AnyObject,
+        {"week": Period, "service": Names, "public": bool},
+        required="week",
+        errors=(502,),
+    ),
     Route(
         "GET /v1/report/scheduled/{id}",
         "Compute a configured report",

@@ -23,7 +23,7 @@ Time = Annotated[float, Meta(ge=0, lt=1e10, description="Seconds since 1970")]
 Limit = Annotated[int, Meta(ge=0, le=1_000)]
 Offset = Annotated[int, Meta(ge=0, le=10**9)]
 Names = Annotated[list[str], Meta(max_length=MAX_SERVICES)]
-Period = Annotated[str, Meta(examples=["2026-W47", "2026-11", "2026-11-16"])]
+Period = Annotated[str, Meta(examples=["2026-W47", "2026-11", "2026-Q4", "2026", "2026-11-16"])]
 AnyObject = dict[str, Any]
 
 Error = _object("Error", "A code with a ``detail``, or a sentence alone.", error=str, detail=str, optional=("detail",))

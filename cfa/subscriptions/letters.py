@@ -3,11 +3,11 @@
 Mail clients drop style sheets, so all styles are inline. The text sets no colour, and follows the client's theme.
 """
 
+import re
 import string
 from collections.abc import Sequence
 from dataclasses import dataclass
 from email.message import EmailMessage
-from email.utils import quote as quote_name
 from html import escape
 from urllib.parse import quote
 
@@ -20,6 +20,8 @@ from fivenines_core.wire.api_subscriptions import CONFIRM_WITHIN_DAYS
 
 MAX_SUBJECT_CHARS = 200
 MAX_NAME_CHARS = 60
+_SPECIAL_IN_NAME = re.compile(r'[][()<>@,:;"\\?]')
+"""Older Pythons lose the quotes around a sender's name when they fold the line, and these then change its meaning."""
 _AMBER = "#b45309"
 _BLUE = "#1d63d1"
 _GREEN = "#1b7f3b"
@@ -76,7 +78,7 @@ class Letters:
 
     def _mail(self, subscription: Subscription, body: _Body, key: str, now: float) -> EmailMessage:
         unsubscribe_url = f"{self._url}/unsubscribe?token={subscription.token}"
-        name = quote_name(shorten(self._title, MAX_NAME_CHARS))
+        name = shorten(one_line(_SPECIAL_IN_NAME.sub(" ", self._title)), MAX_NAME_CHARS)
         mail = new_message(f'"{name}" <{self._sender}>', [subscription.address], now)
         mail["Subject"] = shorten(one_line(f"[{self._title}] {body.headline}"), MAX_SUBJECT_CHARS)
         # A mail that is repeated after a crash has the same id, and many mailboxes keep one copy.

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import heapq
 import logging
+import math
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
@@ -24,7 +25,7 @@ logger = logging.getLogger("cfa.subscriptions")
 CONNECTIONS = 2
 """Some providers allow an account only three, and one must stay free for the team's pages."""
 MAILS_PER_TURN = 50
-"""Pages take turns, so that a long list holds up neither a short one nor a confirmation."""
+"""The pages share each turn, so that a long list holds up neither a short one nor a confirmation."""
 PAUSE_SECONDS = 0.02
 POLL_SECONDS = 0.5
 IDLE_SESSION_SECONDS = 2.0
@@ -97,16 +98,16 @@ class Sender:
             return []
         now = self._clock()
         due = [each for each in self._book.to_confirm.values() if self._is_ready(each, now)]
-        for name, mailing_list in self._book.lists.items():
-            if mailing_list.mailings.queue and self._is_current(name):
-                due += self._furthest_behind(mailing_list, now)
+        lists = [each for name, each in self._book.lists.items() if each.mailings.queue and self._is_current(name)]
+        for mailing_list in lists:
+            due += self._furthest_behind(mailing_list, math.ceil(MAILS_PER_TURN / len(lists)), now)
         return due
 
-    def _furthest_behind(self, mailing_list: MailingList, now: float) -> list[Subscription]:
+    def _furthest_behind(self, mailing_list: MailingList, count: int, now: float) -> list[Subscription]:
         newest = mailing_list.mailings.queue[-1].number
         behind = [each for each in mailing_list.subscribers.values() if each.done_number < newest]
         ready = [each for each in behind if self._is_ready(each, now) and not each.is_confirmation_due]
-        return heapq.nsmallest(MAILS_PER_TURN, ready, key=lambda each: (each.done_number, each.retry_at))
+        return heapq.nsmallest(count, ready, key=lambda each: (each.done_number, each.retry_at))
 
     def _is_ready(self, subscription: Subscription, now: float) -> bool:
         return subscription.retry_at <= now and subscription.token not in self._under_way

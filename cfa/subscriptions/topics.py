@@ -108,6 +108,7 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
         facts = [("Posted", _time(summary, update.at))]
         if is_over:
             facts.append(("Incident", "Resolved"))
+            facts += _remaining_problems(summary, incident.services)
         post_id = hashlib.sha256(f"{incident.id} {update.at} {update.text}".encode()).hexdigest()
         news = News("Update", services, update.text, tuple(facts))
         posts.append(Post(post_id, update.at.timestamp(), news, awaits_ending=not is_over))

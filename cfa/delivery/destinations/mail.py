@@ -238,6 +238,7 @@ class UnencodedHeader(UnstructuredHeader, BaseHeader):
     """
 
     def fold(self, *, policy: Policy) -> str:
+        """Return the header as it is sent."""
         if not self.isascii():
             return super().fold(policy=policy)
         return f"{self.name}:" + "".join(f" {each}{policy.linesep}" for each in self.split())
