@@ -134,7 +134,7 @@ def _notice(summary: public.Summary, notice: public.Notice) -> Topic:
 
 def _maintenance(summary: public.Summary, window: public.Maintenance, series: Series) -> Topic:
     services = _titles(summary, window.services)
-    facts = [("From", _time(summary, window.starts_at)), ("Until", _time(summary, window.ends_at))]
+    facts = [("Start", _time(summary, window.starts_at)), ("End", _time(summary, window.ends_at))]
     if window.state in ("scheduled", "in_progress"):
         # Without a message, a window that has begun may be on the page only because a dependent service has failed.
         is_announced = bool(window.message) or window.state == "scheduled"

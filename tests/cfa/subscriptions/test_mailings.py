@@ -67,9 +67,6 @@ def test_the_end_comes_once_when_the_alert_ends_and_only_to_those_who_were_maile
     story.run(2, down("shop"))
     late = subscriber("late", at=START + story.second)
     assert story.mails() == ["Update"]
-    while story.summary("shop").incidents[0].state == "ongoing":
-        story.run(1)
-    assert story.mails() == []
     story.recover()
     assert story.mails() == ["Resolved"]
     assert story.mails() == []
@@ -94,6 +91,9 @@ def test_a_queued_end_waits_if_the_incident_reopens(story):
     story.look()
     story.run(20, down("shop"))
     assert story.mails() == []
+    while story.summary("shop").incidents[0].state == "ongoing":
+        story.run(1)
+    assert story.mails() == []  # the alert stays open to absorb flapping
     story.recover()
     assert story.mails() == ["Resolved"]
 
