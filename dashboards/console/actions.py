@@ -19,11 +19,15 @@ from fivenines_core.io.responses import RequestRejected, json_body
 
 
 class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of an action: the operator's name, an optional comment, and the services that it is for if not all."""
+    """The body of an action: the operator's name, an optional comment, and the services that it is for if not all.
+
+    ``to`` has the addressees of a public update.
+    """
 
     by: str = ""
     text: str = ""
     services: list[str] | msgspec.UnsetType = msgspec.UNSET
+    to: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 Body = TypeVar("Body", OperatorRemark, MuteForm)

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
-from dashboards.console.timeline import reason_text, shown_entries
+from dashboards.console.publishing import latest_update
+from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
@@ -83,13 +84,13 @@ class IncidentPage:
     services: tuple[Related, ...]
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
-    has_public_update: bool
+    latest_update: TimelineRow | None
 
 
 def build(incident: Incident, services: Mapping[str, Service], others: Sequence[Incident], now: float) -> IncidentPage:
     """Build the page. ``services`` has the incident's services and their dependencies, ``others`` nearby incidents."""
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
-    events = [event.event for event in incident.timeline]
+    update = latest_update(incident)
     return IncidentPage(
         facts=(
             _duration_fact(incident, now),
@@ -103,7 +104,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
         timeline=tuple(_timeline_row(event, incident) for event in shown_entries(incident)),
-        has_public_update=events.count("published") > events.count("retracted"),
+        latest_update=_timeline_row(update, incident) if update else None,
     )
 
 
@@ -298,8 +299,8 @@ def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     severity = event.severity if event.event in ("opened", "reopened") else ""
     reason = reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
     label = EVENT_LABELS.get(event.event) or wording.capital(wording.phrase(event.event))
-    services = f"for {wording.listing(event.services)}" if event.services else ""
-    detail = ", ".join(part for part in (severity, reason, services, event.by and f"by {event.by}") if part)
+    audience = audience_text(event)
+    detail = ", ".join(part for part in (severity, reason, audience, event.by and f"by {event.by}") if part)
     offset = event.at - incident.started_at
     return TimelineRow(event.at, f"+{wording.duration(offset)}" if offset >= 0 else "", label, detail, event.note or "")
 

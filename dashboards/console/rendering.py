@@ -37,6 +37,7 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standb
 from dashboards.console.extension import Extension
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
+from fivenines_core.model.status_page import parts_on
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 
@@ -98,7 +99,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"sources": sources, "part_words": part_wording}
+        templates.globals |= {"sources": sources, "part_words": part_wording, "parts_on": parts_on}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates

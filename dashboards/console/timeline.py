@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from dashboards.console import wording
+from dashboards.console.publishing import readers_text
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import TimelineEntry
 
@@ -29,6 +30,13 @@ REASON_TEXTS = {
 def reason_text(reason: str | None) -> str:
     """Return the phrase for the code of a reason."""
     return REASON_TEXTS.get(reason or "") or wording.phrase(reason)
+
+
+def audience_text(entry: TimelineEntry) -> str:
+    """Say where a public update went, or which services another entry is limited to. It is empty for most entries."""
+    if entry.event == "published":
+        return readers_text(entry)
+    return f"for {wording.listing(entry.services)}" if entry.services else ""
 
 
 def shown_entries(incident: Incident) -> list[TimelineEntry]:

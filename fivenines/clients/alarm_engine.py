@@ -28,6 +28,7 @@ from fivenines_core.wire.api_parts import Parts
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
+from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
@@ -187,9 +188,35 @@ class AlarmEngineClient:
         return self._get(f"/v1/tables/{urllib.parse.quote(name, safe='')}")
 
     def update_incident(self, name: str, kind: str, by: str, text: str, services: Sequence[str] = ()) -> dict[str, Any]:
-        """Apply the action ``kind``, such as ``note`` or ``publish``, to an incident, and return the updated incident."""
+        """Apply the action ``kind``, such as ``note`` or ``resolve``, to an incident, and return the updated incident."""
         path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
         return self._request("POST", path, {"by": by, "text": text, **({"services": services} if services else {})})
+
+    def publish_update(self, name: str, by: str, text: str, to: Sequence[str]) -> dict[str, Any]:
+        """Add a public update to an incident, and return the updated incident."""
+        body: dict[str, Any] = {"by": by, "text": text}
+        if to:  # an older engine refuses the field
+            body["to"] = to
+        return self._request("POST", f"/v1/incidents/{urllib.parse.quote(name, safe='')}/publish", body)
+
+    def preview_update(self, name: str, to: Sequence[str] = ()) -> UpdatePreview:
+        """Return where an incident's update would appear, and to whom it can be addressed."""
+        query = urllib.parse.urlencode({"incident": name, "to": to}, doseq=True)
+        return msgspec.convert(self._get(f"/v1/status-pages/for-update?{query}"), UpdatePreview)
+
+    def status_pages(self) -> tuple[PageLink, ...]:
+        """Return all status pages, the main one first."""
+        return msgspec.convert(self._get("/v1/status-pages"), PageList).pages
+
+    def status_pages_for_notice(self, services: Sequence[str]) -> tuple[PageLink, ...]:
+        """Return the status pages that show a notice about these services and parts."""
+        query = urllib.parse.urlencode({"service": services}, doseq=True)
+        return msgspec.convert(self._get(f"/v1/status-pages/for-notice?{query}"), PageList).pages
+
+    def status_pages_for_maintenance(self, name: str) -> tuple[PageLink, ...]:
+        """Return the status pages that announce a maintenance window."""
+        query = urllib.parse.urlencode({"id": name})
+        return msgspec.convert(self._get(f"/v1/status-pages/for-maintenance?{query}"), PageList).pages
 
     def mutes(self, kind: str, *, everything: bool) -> list[Mute]:
         """Return the silences or maintenance windows; ``kind`` is ``silences`` or ``maintenance``."""

@@ -75,6 +75,9 @@ class FakeEngine:
                 return web.json_response(self.answers.get("history", sample_services.history)(query, status["at"]))
             case ["maintenance" | "silences" as kind]:
                 return web.json_response({kind: [mute for mute in mutes if kind.startswith(mute["kind"])]})
+            case ["status-pages", *_]:
+                main = {"name": "/status", "title": "Service status", "path": "/status", "url": f"{self.url}/status"}
+                return web.json_response({"pages": [main]})
             case ["reports"]:
                 return web.json_response({"reports": self.answers.get("reports", [])})
             case ["reports", period, name]:

@@ -1,5 +1,6 @@
 // The operator's buttons. Without a sign-in they ask for the token, which stays in this browser and travels in a header, never in a cookie or an address.
 import { refresh } from "./live.js";
+import { noticeBody, prepareUpdate, showWindowReaders, updateBody } from "./publishing.js";
 
 const KEY = "fivenines.operator";
 const TOAST_MS = 8000;
@@ -49,11 +50,11 @@ async function signIn(error) {
   return who;
 }
 
-// Whether it was done: false if the user did not sign in. Throws the reason of a refusal.
+// Returns the alarm engine's response, or null if the user did not sign in. Throws the reason of a refusal.
 async function post(path, body, error = "") {
   session = error ? {} : await readSession();
   const who = session.user ? null : operator() ?? (await signIn(error));
-  if (!who && !session.user) return false;
+  if (!who && !session.user) return null;
   const token = who && String.fromCharCode(...new TextEncoder().encode(who.token.trim())); // a header takes bytes
   const response = await fetch(ROOT + path, {
     method: "POST",
@@ -65,7 +66,7 @@ async function post(path, body, error = "") {
     return post(path, body, who ? "The alarm engine does not accept this token." : "Your session has ended.");
   }
   remember(who);
-  if (response.ok) return true;
+  if (response.ok) return response.json();
   const refusal = await response.json().catch(() => ({}));
   throw new Error(refusal.detail ?? refusal.error ?? `the console responds with HTTP ${response.status}`);
 }
@@ -89,17 +90,16 @@ async function act(action, done, form) {
   }
 }
 
-async function plan({ kind, name, exclude, ...rest }) {
-  name = name.trim();
+async function plan(form) {
+  const { kind, name: typed, exclude, ...rest } = fields(form);
+  const name = typed.trim();
   for (const service of kind === "service" && !/[*?[]/.test(name) ? name.split(/\s*,\s*/) : []) {
     const response = await fetch(`${ROOT}services/${encodeURIComponent(service)}`, { method: "HEAD" });
     if (response.status === 404) throw new Error(`there is no service "${service}"`);
   }
-  return post("api/maintenance", { ...rest, exclude: Boolean(exclude), scope: { [kind]: name } });
-}
-
-function announce({ text, services }) {
-  return post("api/notices", { text, services: services.split(",").map((name) => name.trim()).filter(Boolean) });
+  const created = await post("api/maintenance", { ...rest, exclude: Boolean(exclude), scope: { [kind]: name } });
+  if (created) showWindowReaders(form, created);
+  return created;
 }
 
 document.addEventListener("click", ({ target }) => {
@@ -107,6 +107,8 @@ document.addEventListener("click", ({ target }) => {
   if ("cancel" in data) target.closest("dialog").close();
   else if (data.dialog) {
     chosen = data;
+    if (data.dialog === "publish") prepareUpdate(data.incident);
+    if (data.quote) element(data.dialog).querySelector(".quote").textContent = data.quote;
     open(element(data.dialog), data.about, "");
   } else if (data.post) act(() => post(data.post, { services: data.services && JSON.parse(data.services) }), data.done);
 });
@@ -115,8 +117,9 @@ document.addEventListener("submit", (event) => {
   const form = event.target;
   if (form.closest("#search, #sign-in")) return;
   event.preventDefault();
-  if (form.id === "plan") act(() => plan(fields(form)), "Maintenance added", form);
-  else if (form.id === "announce") act(() => announce(fields(form)), "Notice posted", form);
+  if (form.id === "plan") act(() => plan(form), "Maintenance added", form);
+  else if (form.id === "announce") act(() => post("api/notices", noticeBody(form)), "Notice posted", form);
+  else if (form.closest("#publish")) act(() => post(chosen.post, updateBody()), chosen.done, form);
   else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
 });
 

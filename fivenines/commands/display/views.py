@@ -21,7 +21,7 @@ from dashboards.console.banner import choose_banner
 from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.service_detail import counts_heading, traffic_label
-from dashboards.console.timeline import reason_text, shown_entries
+from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
@@ -307,11 +307,11 @@ def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
 
 
 def _format_timeline_entry(entry: TimelineEntry, time_zone: str) -> str:
-    services = f" for {', '.join(entry.services)}" if entry.services else ""
+    audience = f" {audience_text(entry)}".rstrip()
     by = f" by {entry.by}" if entry.by else ""
     note = f": {entry.note}" if entry.note else ""
     reason = "" if entry.reason in (entry.event, "note") else f" ({reason_text(entry.reason)})"
-    return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{services}{by}{note}"
+    return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{audience}{by}{note}"
 
 
 def format_recurrence(mute: Mute) -> str:

@@ -8,6 +8,7 @@ from rich.console import Console
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import incident_table, incident_text
+from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
@@ -25,6 +26,7 @@ from fivenines.commands.shared.options_operators import (
     operator_name,
 )
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
@@ -50,6 +52,10 @@ StateOption = Annotated[
     typer.Option("--state", case_sensitive=False, help="Only incidents in this state."),
 ]
 SearchOption = Annotated[str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")]
+ToOption = Annotated[
+    list[str] | None,
+    typer.Option("--to", help="With publish: a part such as api/acme, a service, or /status. Repeat for more."),
+]
 CommentOption = Annotated[
     str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
 ]
@@ -65,6 +71,7 @@ def incidents(
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
     comment: CommentOption = "",
+    to: ToOption = None,
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
@@ -75,17 +82,26 @@ def incidents(
 
     The list is sorted newest first. With list and show, the exit status is 1 if an incident shown is open.
 
-    A note is private. The text of publish appears on the status page; retract removes the newest such update.
+    A note is private. The text of publish appears on the status pages that the command prints; retract removes the newest such update.
 
     Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
 
     Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
+
+    Example: fivenines incidents publish i-20261124-090000-service-api "We are restoring your data." --to api/acme
     """
     client = operator_client(config, cfa)
     filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
     filters["blips"] = "only" if blips else "exclude"
     try:
         match what or ["list"]:
+            case ["publish", *_] if is_part(service):
+                # Ignoring the option would show everybody what is meant for one customer.
+                fail("fivenines incidents: say whom the update is for with --to, not with --service.")
+            case ["publish", name, *text] if text and not team:
+                _publish(client, name, by=by, text=" ".join(text), to=to or [], as_json=as_json)
+            case _ if to:
+                fail("fivenines incidents: --to is only for publish ID TEXT.")
             case ["ack", name] if team and not service:
                 own = _failing_services(client.incident(name), team, load_effective_config(config).cfa.inventory)
                 _update(client, name, "acknowledge", by=by, text=comment, service=",".join(own), as_json=as_json)
@@ -95,8 +111,8 @@ def incidents(
                 _print_list(client.search_json({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
                 _print_incident(client.incident_json(name), as_json)
-            case ["note" | "publish" as verb, name, *text] if text:
-                _update(client, name, verb, by=by, text=" ".join(text), as_json=as_json)
+            case ["note", name, *text] if text:
+                _update(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
             case ["ack" | "retract" | "resolve" as verb, name]:
                 _update(
                     client, name, API_ACTIONS[verb], by=by, text=comment, service=filters["service"], as_json=as_json
@@ -146,6 +162,15 @@ def _update(
     services = service.split(",") if service else []
     updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text), services)
     _print_confirmation(updated, CONFIRMATIONS[action] + (f" {service} in" if service else ""), as_json)
+
+
+def _publish(client: AlarmEngineClient, name: str, *, by: str | None, text: str, to: list[str], as_json: bool) -> None:
+    text = escape_invalid_utf8(text)
+    to = [escape_invalid_utf8(addressee) for addressee in to]
+    check_addressees(client, name, text, to)
+    updated = client.publish_update(name, operator_name(by), text, to)
+    _print_confirmation(updated, CONFIRMATIONS["publish"], as_json)
+    print_readers("update", lambda: pages_of_latest_update(client, read(updated, Incident)), as_json=as_json)
 
 
 def _print_confirmation(response: dict[str, Any], message: str, as_json: bool) -> None:

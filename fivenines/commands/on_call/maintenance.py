@@ -17,6 +17,7 @@ from cfa.incidents.recurrence import Repeat
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import format_recurrence
+from fivenines.commands.on_call.publishing import print_readers
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.name_checks import AnywayOption, check_scope
 from fivenines.commands.shared.options import (
@@ -105,6 +106,8 @@ def add(
         print_json(created)
     else:
         _print_window(read(created, Mute), zone)
+    if public_message:
+        print_readers("public message", lambda: client.status_pages_for_maintenance(created["id"]), as_json=as_json)
 
 
 def _print_window(created: Mute, zone: ZoneInfo) -> None:

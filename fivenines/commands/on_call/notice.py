@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from fivenines.commands.display.views import escape_for_terminal
+from fivenines.commands.on_call.publishing import print_readers
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 from fivenines.commands.shared.options_operators import (
@@ -27,7 +28,7 @@ notice = typer.Typer(
 @notice.command()
 def add(
     text: Annotated[str, typer.Argument(metavar="TEXT", help="What customers will read.")],
-    service: Annotated[list[str] | None, typer.Option("--service", help="A service that it is about. Repeat for more. Default: the whole page.")] = None,
+    service: Annotated[list[str] | None, typer.Option("--service", help="A service, or a part such as api/acme, that it is about. Repeat for more. Default: every status page.")] = None,
     by: ByOption = None,
     config: ConfigOption = None, _region: RegionOption = None,
     as_json: JsonOption = False,
@@ -38,14 +39,13 @@ def add(
     Example: fivenines notice add "Card payments are delayed." --service shop
     """
     with exit_on_error("notice add"):
-        posted = operator_client(config, cfa).post_notice(operator_name(by), escape_invalid_utf8(text), service or ())
-    published = load_effective_config(config).console.published
-    if service and published and set(service).isdisjoint(published):
-        typer.echo("Warning: the notice is not shown, as console.public_services has none of its services.", err=True)
+        client = operator_client(config, cfa)
+        posted = client.post_notice(operator_name(by), escape_invalid_utf8(text), service or ())
     if as_json:
         print_json(posted)
     else:
         typer.echo(f"{posted['id']}: posted; end it with: fivenines notice end {posted['id']}")
+    print_readers("notice", lambda: client.status_pages_for_notice(service or ()), as_json=as_json)
 
 
 @notice.command("list")
@@ -69,7 +69,7 @@ def list_(
     zone = load_effective_config(config).cfa.time_zone
     for each in notices:
         state = " (ended)" if each.ended_at else ""
-        about = ", ".join(each.services) or "whole page"
+        about = ", ".join(each.services) or "every page"
         posted = local_time(each.posted_at, zone, time.time())
         typer.echo(escape_for_terminal(f"{each.id}{state}  {about}  {posted}  {each.author}: {each.text}"))
     if not notices:

@@ -18,6 +18,7 @@ readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/i
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
 readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
+readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
 job        GET,POST  /ping/{path}
