@@ -20,6 +20,7 @@ from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import OperatorPages
 from dashboards.console.part_pages import PartPages
 from dashboards.console.pings import PingRoutes
+from dashboards.console.publishing_pages import PublishingPages
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
 from dashboards.console.visitors import Visitors
@@ -84,6 +85,7 @@ class Console:
         renderer, histories = self._renderer, HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
         PartPages(self._engine, renderer).add_routes(app.router)
+        PublishingPages(self._engine, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
         status_routes = StatusRoutes(self._config, self._engine.get)
         status_routes.add_routes(app)

@@ -77,7 +77,7 @@ class FakeEngine:
                 return web.json_response({kind: [mute for mute in mutes if kind.startswith(mute["kind"])]})
             case ["status-pages", *_]:
                 main = {"name": "/status", "title": "Service status", "path": "/status", "url": f"{self.url}/status"}
-                return web.json_response({"pages": [main]})
+                return web.json_response({"pages": [main, *self.answers.get("status_pages", [])]})
             case ["reports"]:
                 return web.json_response({"reports": self.answers.get("reports", [])})
             case ["reports", period, name]:

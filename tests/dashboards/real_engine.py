@@ -38,6 +38,10 @@ class Readers:
 
     browser: aiohttp.ClientSession
     client: AlarmEngineClient
+    console_url: str
+    engine_url: str
+    engine: Engine
+    """A test must run it before it takes actions."""
 
     async def fetch(self, path: str) -> dict:
         """Return a response of the alarm engine."""
@@ -77,7 +81,9 @@ def printed(renderable) -> str:
 
 
 @contextlib.asynccontextmanager
-async def readers_of(evaluator: Evaluator, folder: Path, stored: Iterable[Incident] = ()) -> AsyncIterator[Readers]:
+async def readers_of(
+    evaluator: Evaluator, folder: Path, stored: Iterable[Incident] = (), **console_settings
+) -> AsyncIterator[Readers]:
     """Serve an evaluator's state and the ``stored`` incidents. There is no collector, and so no graphs."""
     config = evaluator.config.model_copy(update={"data_dir": folder})
     with StateStore(folder / "state.db") as store:
@@ -87,12 +93,13 @@ async def readers_of(evaluator: Evaluator, folder: Path, stored: Iterable[Incide
         api = Api(engine, store, metrics, CollectorRegistry())
         async with TestServer(api.application()) as server:
             url, ready = str(server.make_url("")), asyncio.Event()
-            settings = ConsoleConfig(port=free_port(), cfa=url)
+            settings = ConsoleConfig(port=free_port(), cfa=url, **console_settings)
             console = asyncio.create_task(app.run(settings, ready))
             try:
                 await ready.wait()
-                async with aiohttp.ClientSession(f"http://127.0.0.1:{settings.port}") as browser:
-                    yield Readers(browser, AlarmEngineClient(url, timeout_seconds=60))
+                console_url = f"http://127.0.0.1:{settings.port}"
+                async with aiohttp.ClientSession(console_url) as browser:
+                    yield Readers(browser, AlarmEngineClient(url, timeout_seconds=60), console_url, url, engine)
             finally:
                 console.cancel()
                 await asyncio.gather(console, return_exceptions=True)
