@@ -55,7 +55,8 @@ async def test_notices_and_windows_name_their_pages_or_warn_that_there_is_none(o
         (*notice, "--service", "wiki"): "Warning: nobody will see the notice",
         notice: "and 191 more",
         (*window, "service=db"): "2 status pages:\n  Service status",
-        (*window, "service=api", "--scope", "table=api/acme"): "1 status page:\n  Status for Acme",
+        # This engine has no counter pipeline, from which the command would learn the names of parts.
+        (*window, "service=api", "--scope", "table=api/acme", "--anyway"): "1 status page:\n  Status for Acme",
         (*window, "service=wiki", "--json"): "Warning: nobody will see the public message",
     }
     for words, text in expected.items():
