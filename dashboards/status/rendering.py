@@ -17,10 +17,11 @@ PAST_INCIDENTS_SHOWN = 10
 
 
 @cache
-def _templates() -> "jinja2.Environment":
+def templates() -> "jinja2.Environment":
+    """Return the templates of the status pages."""
     import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
 
-    templates = jinja2.Environment(
+    environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
@@ -28,8 +29,8 @@ def _templates() -> "jinja2.Environment":
         lstrip_blocks=True,
         auto_reload=False,
     )
-    templates.globals |= {"wording": wording, "percent": percent}
-    return templates
+    environment.globals |= {"wording": wording, "percent": percent}
+    return environment
 
 
 def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: bool, has_subscriptions: bool) -> bytes:
@@ -37,7 +38,7 @@ def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: 
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state == "resolved"]
     html = (
-        _templates()
+        templates()
         .get_template("page.html")
         .render(
             snapshot=snapshot,
@@ -86,5 +87,5 @@ def render_badge(service: Service, kind: str) -> bytes:
         colour = "operational" if is_met else "disrupted"
         value = percent(ratio) + (f" {wording.period(service)}" if service.watched_since else "")
         value += " (estimated)" if service.uptime_estimated else ""
-    badge = _templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
+    badge = templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()
