@@ -7,6 +7,7 @@ import shutil
 import tempfile
 import time
 from collections.abc import Collection, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 from cfa.state.database import StateStore
@@ -16,6 +17,15 @@ from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTOR
 from fivenines.backup.naming import timestamp
 from fivenines.backup.scratch import require_space
 from fivenines_core.io.durable_files import make_folder, sync_folder
+
+
+@dataclass(frozen=True)
+class Restored:
+    """The folder of the former state, if there was any, and the people who came back with the backup."""
+
+    set_aside: Path | None
+    roles_by_user: dict[str, str]
+    subscriber_count: int
 
 
 @contextlib.contextmanager
@@ -37,8 +47,8 @@ def stopped(layout: Layout) -> Iterator[None]:
         yield
 
 
-def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> tuple[Path | None, dict[str, str]]:
-    """Move the unpacked sections into their folders; return the former state's folder, if any, and the users' roles.
+def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
+    """Move the unpacked sections into their folders.
 
     Raises :class:`BackupError`, before anything is changed, if there is state and ``force`` is False.
     """
@@ -66,12 +76,14 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> tuple[Path 
         # records the gap as unobserved.
         (arrivals[COLLECTOR] / LEDGER_JOURNAL).touch(0o600)
     roles: dict[str, str] = {}
+    subscriber_count = 0
     if ENGINE in arrivals and (database := arrivals[ENGINE] / ENGINE_DATABASE).exists():
         with StateStore(database) as store:
             store.mark_restored(time.time())
             roles = {user.name: user.role for user in store.users()}
+            subscriber_count = store.subscriber_count()
     _finish(layout)
-    return set_aside, roles
+    return Restored(set_aside, roles, subscriber_count)
 
 
 def _outermost(folders: Collection[Path]) -> list[Path]:

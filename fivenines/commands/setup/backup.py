@@ -14,7 +14,7 @@ from collector.gateway.folder import GatewayFolder
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import Layout, find_config_files, find_layout
 from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchive
-from fivenines.backup.restore import restore_state, stopped
+from fivenines.backup.restore import Restored, restore_state, stopped
 from fivenines.backup.restore_config import plan_config, write_files
 from fivenines.backup.scratch import format_size, scratch_folder
 from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
@@ -103,26 +103,24 @@ def restore(
         storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
         parent = _restore_scratch_parent(config, state_dir)
         with _unpacked(storage, name, parent) as (address, unpacked, verified), spinner("restoring"):
-            layout, set_aside, notes, roles = _restore(unpacked, verified, config, state_dir, force=force)
+            layout, restored, notes = _restore(unpacked, verified, config, state_dir, force=force)
     lines = [f"Restored {address} to {layout.state_dir}: {_contents(verified)}."]
-    lines += [f"The former state is in {set_aside}; delete it once all is well."] if set_aside else []
-    if roles:
-        lines += [
-            f"Users brought back: {', '.join(f'{one_line(user)} ({role})' for user, role in roles.items())}.",
-            "All sessions and links have ended. Send new links with: fivenines users add NAME",
-            "Remove anyone who has left with: fivenines users remove NAME",
-        ]
+    if restored.set_aside:
+        lines.append(f"The former state is in {restored.set_aside}; delete it once all is well.")
+    lines += _people_brought_back(restored)
     given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
     options = "".join(f" {name} {value}" for name, value in given.items() if value)
     lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
-    result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": set_aside, "notes": notes}
-    result["users"] = [{"name": user, "role": role} for user, role in roles.items()]
+    result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": restored.set_aside}
+    result["notes"] = notes
+    result["users"] = [{"name": user, "role": role} for user, role in restored.roles_by_user.items()]
+    result["subscribers"] = restored.subscriber_count
     _report(result, lines, as_json=as_json)
 
 
 def _restore(
     unpacked: Path, verified: Verified, path: Path | None, state_dir: Path | None, *, force: bool
-) -> tuple[Layout, Path | None, list[str], dict[str, str]]:
+) -> tuple[Layout, Restored, list[str]]:
     """Restore the missing configuration files first, because they say where the state belongs."""
     manifest = verified.manifest
     main = path or default_file() or DEFAULT_FILES[0]
@@ -138,13 +136,28 @@ def _restore(
     layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
     try:
         with stopped(layout):
-            set_aside, roles = restore_state(unpacked, layout, force=force)
+            restored = restore_state(unpacked, layout, force=force)
     except BackupError:
         for created in plan.missing:
             created.unlink()
         raise
     write_files(plan.differing)
-    return layout, set_aside, [*plan.notes, *_missing_here(config)], roles
+    return layout, restored, [*plan.notes, *_missing_here(config)]
+
+
+def _people_brought_back(restored: Restored) -> Iterator[str]:
+    """Yield what the operator must know about users and subscribers, who may have left since the backup."""
+    if restored.roles_by_user:
+        users = ", ".join(f"{one_line(user)} ({role})" for user, role in restored.roles_by_user.items())
+        yield f"Users brought back: {users}."
+        yield "All sessions and links have ended. Send new links with: fivenines users add NAME"
+        yield "Remove anyone who has left with: fivenines users remove NAME"
+    if restored.subscriber_count:
+        yield (
+            f"Subscribers brought back: {restored.subscriber_count:,}. "
+            "They may include addresses that have unsubscribed since the backup."
+        )
+        yield "Once fivenines runs, remove such an address with: fivenines subscribers remove ADDRESS"
 
 
 def _former_listen_option(layout: Layout) -> ListenAddress | None:

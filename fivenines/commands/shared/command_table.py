@@ -35,6 +35,7 @@ SECTIONS = {
         "silence": "commands.on_call.silence:silence",
         "maintenance": "commands.on_call.maintenance:maintenance",
         "notice": "commands.on_call.notice:notice",
+        "subscribers": "commands.on_call.subscribers:app",
         "mitigation": "commands.on_call.mitigation:mitigation",
         "gate": "commands.on_call.gate:gate",
     },
