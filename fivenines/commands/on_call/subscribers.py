@@ -48,7 +48,9 @@ def subscribers(
 
 
 @app.command("list")
-def list_(page: PageOption = None, config: ConfigOption = None, as_json: JsonOption = False, cfa: CfaOption = None) -> None:
+def list_(
+    page: PageOption = None, config: ConfigOption = None, as_json: JsonOption = False, cfa: CfaOption = None
+) -> None:
     """List the addresses whose owners have confirmed.
 
     Example: fivenines subscribers list --page acme-7f3k

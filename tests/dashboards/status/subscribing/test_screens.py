@@ -14,6 +14,7 @@ from dashboards.console.app import run
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 from fivenines_core.wire.api_subscriptions import CONFIRM_PATH, SUBSCRIBE_PATH, UNSUBSCRIBE_PATH, VISITOR_PATHS
 from tests.cfa.shell_world import running, serving
+from tests.dashboards.browser import browser, violations
 from tests.ports import free_port
 
 ACME = StatusPage(name="acme-7f3k", title="Acme <&>", groups=(ServiceGroup("", ("api/acme",)),))
@@ -28,6 +29,7 @@ SCREENS = (SUBSCRIBE, CONFIRM, UNSUBSCRIBE)
 class Visit:
     """A visitor's client, and an alarm engine that keeps what is posted, and responds with ``status`` and ``error``."""
 
+    console_url: str
     client: aiohttp.ClientSession
     status: int = 200
     error: str = ""
@@ -47,8 +49,9 @@ class Visit:
 @contextlib.asynccontextmanager
 async def visiting(**changes):
     port = free_port()
-    async with aiohttp.ClientSession(f"http://127.0.0.1:{port}") as client:
-        visit = Visit(client)
+    url = f"http://127.0.0.1:{port}"
+    async with aiohttp.ClientSession(url) as client:
+        visit = Visit(url, client)
         engine = web.Application()
         engine.add_routes(web.post(path, visit.respond) for path in VISITOR_PATHS)
         async with serving(engine) as engine_url:
@@ -161,3 +164,19 @@ async def test_there_is_no_form_unless_it_is_configured():
     async with visiting(has_subscriptions=False) as visit:
         status, _ = await visit.ask("GET", ACME.path + SUBSCRIBE)
     assert status == 404
+
+
+@pytest.mark.peer("chromium")
+async def test_the_screens_are_accessible_and_a_failed_request_can_be_repeated():
+    async with visiting() as visit, browser(expected_errors=1) as page:
+        visit.status, visit.error = 503, "busy"
+        await page.goto(visit.console_url + ACME.path + SUBSCRIBE)
+        await page.get_by_label("Email address").fill("ann@acme.example")
+        await page.get_by_role("button", name="Subscribe").click()
+        await page.get_by_text("That did not work").wait_for()
+        await page.wait_for_load_state()
+        assert await violations(page) == []
+        visit.status = 200
+        await page.get_by_role("button", name="Try again").click()
+        await page.get_by_text("Check your inbox").wait_for()
+    assert [body["address"] for _, body in visit.posted] == ["ann@acme.example"] * 2
