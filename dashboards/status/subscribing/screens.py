@@ -29,7 +29,7 @@ CHECK_INBOX = Screen(
     heading="Check your inbox",
     paragraphs=(
         f"To start your subscription, open the link in our email within {CONFIRM_WITHIN_DAYS} days.",
-        "If nothing arrives, look in your spam folder. We send at most one link a day to an address. "
+        "If nothing arrives, look in your spam folder. We send at most one link a day to an address.",
         "If you are already subscribed, you need not do anything.",
     ),
 )
@@ -65,7 +65,7 @@ BAD_ADDRESS = Screen(
 EXPIRED_LINK = Screen(
     heading="This link no longer works",
     paragraphs=(
-        f"It has expired, or was not copied in full. A link works for {CONFIRM_WITHIN_DAYS} days. "
+        f"It has expired, or was not copied in full. A link works for {CONFIRM_WITHIN_DAYS} days.",
         "Subscribe again to get a new one.",
     ),
     status=404,

@@ -94,6 +94,7 @@ async def test_no_screen_can_be_framed_or_leaks_a_token_or_an_address(caplog):
         for screen in SCREENS:
             for method, form in (("GET", None), ("POST", {"address": "ann@acme.example"})):
                 async with visit.client.request(method, ACME.path + screen, data=form) as response:
+                    assert response.status == 200
                     assert "frame-ancestors 'none'" in response.headers["Content-Security-Policy"]
                     assert response.headers["Referrer-Policy"] == "no-referrer"
                     assert response.headers["Cache-Control"] == "no-store"
