@@ -32,6 +32,7 @@ TIMEOUT_SECONDS = 2.0
 LONG_TIMEOUT_SECONDS = 30.0
 """The timeout for actions and history queries, which wait for a disk."""
 PING_TIMEOUT_SECONDS = 8.0
+VISITOR_TIMEOUT_SECONDS = 8.0
 BODY_BYTES_MAX = 16 * 1024 * 1024
 PATHS_MAX = 64
 
@@ -135,14 +136,16 @@ class AlarmEngineClient:
         async with self._request("POST", PING_PATH, {}, PING_TIMEOUT_SECONDS, msgspec.to_builtins(ping)) as response:
             return EngineResponse(response.status, await response.read())
 
+    async def send_for_visitor(self, path: str, body: object) -> EngineResponse:
+        """Post a visitor's form with the console's read token, and keep the cache. Raises :class:`Unavailable`."""
+        fields = msgspec.to_builtins(body)
+        async with self._request("POST", path, self._read_headers(), VISITOR_TIMEOUT_SECONDS, fields) as response:
+            return EngineResponse(response.status, await response.read())
+
     @asynccontextmanager
     async def stream(self, path: str, timeout_seconds: float) -> AsyncIterator[aiohttp.ClientResponse]:
         """Open ``GET path`` as an unread, uncached response. Raises :class:`Unavailable`."""
-        try:
-            headers = {"Authorization": f"Bearer {read_token(self._token_file)}"} if self._token_file else {}
-        except (OSError, ValueError) as error:
-            raise Unavailable("The file of console.cfa_token_file cannot be read") from error
-        async with self._request("GET", path, headers, timeout_seconds) as response:
+        async with self._request("GET", path, self._read_headers(), timeout_seconds) as response:
             if response.status == 401:
                 raise Unavailable("The alarm engine needs its read token in console.cfa_token_file")
             yield response
@@ -153,6 +156,12 @@ class AlarmEngineClient:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _read_headers(self) -> dict[str, str]:
+        try:
+            return {"Authorization": f"Bearer {read_token(self._token_file)}"} if self._token_file else {}
+        except (OSError, ValueError) as error:
+            raise Unavailable("The file of console.cfa_token_file cannot be read") from error
 
     def _evict(self) -> None:
         """Evict the oldest finished requests until the cache is within ``PATHS_MAX``."""

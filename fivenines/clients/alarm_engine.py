@@ -29,6 +29,7 @@ from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
+from fivenines_core.wire.api_subscriptions import REMOVE_SUBSCRIBER_PATH, SUBSCRIBERS_PATH
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
@@ -253,6 +254,18 @@ class AlarmEngineClient:
         """List the users (GET), create a sign-in link (POST), or remove the user ``name`` (DELETE)."""
         return self._request(method, f"/v1/users/{urllib.parse.quote(name, safe='')}".rstrip("/"), fields)
 
+    def subscribers_json(self, page: str | None) -> list[dict[str, Any]]:
+        """Return the subscribers of one status page, or of all."""
+        query = "" if page is None else f"?{urllib.parse.urlencode({'page': page})}"
+        subscribers: list[dict[str, Any]] = self._get(SUBSCRIBERS_PATH + query)["subscribers"]
+        return subscribers
+
+    def remove_subscriber(self, address: str, page: str | None) -> list[dict[str, Any]]:
+        """Remove an address from one status page, or from all, and return the subscriptions that ended."""
+        fields = {"address": address, "page": page}
+        removed: list[dict[str, Any]] = self._request("POST", REMOVE_SUBSCRIBER_PATH, fields)["subscribers"]
+        return removed
+
     def _get(self, path: str) -> dict[str, Any]:
         return self._request("GET", path)
 
@@ -272,7 +285,8 @@ class AlarmEngineClient:
                 decoded: dict[str, Any] = json.loads(response.read(MAX_RESPONSE_BYTES))
                 return decoded
         except urllib.error.HTTPError as error:
-            if error.code == 401 and method == "GET" and path != "/v1/users":
+            needs_only_read_token = method == "GET" and not path.startswith(("/v1/users", SUBSCRIBERS_PATH))
+            if error.code == 401 and needs_only_read_token:
                 raise EngineUnreachable(
                     f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
                 ) from error
