@@ -108,6 +108,7 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
         facts = [("Posted", _time(summary, update.at))]
         if is_over:
             facts.append(("Incident", "Resolved"))
+            facts += _remaining_problems(summary, incident.services)
         post_id = hashlib.sha256(f"{incident.id} {update.at} {update.text}".encode()).hexdigest()
         news = News("Update", services, update.text, tuple(facts))
         posts.append(Post(post_id, update.at.timestamp(), news, awaits_ending=not is_over))
@@ -133,7 +134,7 @@ def _notice(summary: public.Summary, notice: public.Notice) -> Topic:
 
 def _maintenance(summary: public.Summary, window: public.Maintenance, series: Series) -> Topic:
     services = _titles(summary, window.services)
-    facts = [("From", _time(summary, window.starts_at)), ("Until", _time(summary, window.ends_at))]
+    facts = [("Start", _time(summary, window.starts_at)), ("End", _time(summary, window.ends_at))]
     if window.state in ("scheduled", "in_progress"):
         # Without a message, a window that has begun may be on the page only because a dependent service has failed.
         is_announced = bool(window.message) or window.state == "scheduled"
