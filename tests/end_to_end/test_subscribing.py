@@ -166,7 +166,7 @@ async def subscribe_and_confirm(phone, company):
 
 async def read_an_update_and_its_end(phone, company):
     await company.mail("ops@example.org", "PAGE")
-    (incident,) = json.loads(company.run("incidents", "--json"))
+    (incident,) = json.loads(company.run("incidents", "--json", status=1))
     company.run("incidents", "publish", incident["id"], "Orders are failing. We are rolling back a release.")
     await phone.open_mail(await company.mail(ANN, "Update"))
     company.shop.status = 200

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from datetime import datetime, tzinfo
 from typing import Annotated
+from zoneinfo import ZoneInfo
 
 import msgspec
 import typer
@@ -60,7 +61,7 @@ def list_(
     if as_json:
         print_json(listed)
     elif listed:
-        zone = load_effective_config(config).cfa.time_zone
+        zone = ZoneInfo(load_effective_config(config).cfa.time_zone)
         typer.echo(_table(msgspec.convert(listed, list[Subscriber]), zone))
     else:
         typer.echo("No subscribers.")
