@@ -42,6 +42,9 @@ readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fi
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
 readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /v1/report/outages /v1/report/this-week
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
+readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
+readers    GET       /v1/status-pages/for-maintenance
+readers    POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
 holder     POST      /v1/acknowledge
 invited    POST      /v1/sign-in
@@ -53,6 +56,8 @@ operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills
 operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id}
 token      GET,POST  /v1/users
 token      DELETE    /v1/users/{name}
+token      GET       /v1/subscribers
+token      POST      /v1/subscribers/remove
 """
 STANDBY = """
 everybody  GET       /healthz /ready
