@@ -104,6 +104,12 @@ def days_text(days: Sequence[Day]) -> str:
     return f"The last {len(days)} days: " + ", ".join(f"{count} {state}" for state, count in counts.items())
 
 
+def legend(services: Iterable[Service]) -> list[str]:
+    """Return the states that the days' bars show, so that a page without a disruption does not speak of one."""
+    shown = {day.state for service in services for day in service.days}
+    return [state for state in STATES if state in shown]
+
+
 class Wording:
     """The texts that depend on a summary's service titles and time zone. None of them changes as time passes."""
 

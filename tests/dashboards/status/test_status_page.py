@@ -88,6 +88,12 @@ async def test_the_page_shows_titles_local_times_updates_and_maintenance(story):
     assert "All services are operational" in after
 
 
+async def test_the_legend_has_only_the_colours_of_the_bars(story):
+    async with status_page(story) as site:
+        page = (await site.get("/status")).text
+    assert re.findall(r'<li class="(\w+)"', page) == ["disrupted", "no_data"]
+
+
 async def test_the_feed_is_valid_for_any_text_and_changes_only_with_its_entries(story):
     async with status_page(story) as site:
         first = await site.get("/status/feed.atom")
