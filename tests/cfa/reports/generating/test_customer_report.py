@@ -88,7 +88,8 @@ async def test_no_file_or_mail_reveals_another_tenant(tmp_path):
     markers = (*sample.MARKERS, *sample.MARKERS_OF_ZEBRAS_OUTAGE)
     full = await tenants_report(public=False)
     internal = everything(full, ("csv", "json"))
-    assert [word for word in markers if word not in internal] == []
+    of_zebra = render(await tenants_report("api/zebra"))
+    assert [word for word in markers if word not in internal + of_zebra] == []
 
     of_acme = everything(await tenants_report("api/acme", "shop"))
     assert [word for word in markers if word in of_acme] == []

@@ -64,6 +64,7 @@ class Site:
     server: str
     port: int = field(default_factory=lambda: free_port(HOST))
     cfa_port: int = field(default_factory=lambda: free_port(HOST))
+    service_settings: dict[str, Any] = field(default_factory=dict)
 
     def collector(self) -> contextlib.AbstractAsyncContextManager[str]:
         """Runs the collector."""
@@ -76,7 +77,7 @@ class Site:
         usual = {"time_zone": "Europe/Berlin", "to": [BOSS], "formats": ["json", "xlsx"]}
         text = json.dumps(
             {
-                "services": {"shop": {"objective": "99 %", "checks": [f"http://{HOST}/"]}},
+                "services": {"shop": {"objective": "99 %", "checks": [f"http://{HOST}/"], **self.service_settings}},
                 "notify": {"mail": {"to": "ops@example.org", "server": self.server}},
                 "report": [usual | entry for entry in entries] or usual | report,
                 "cfa": own | {"collector": f"http://{HOST}:{self.port}"},
@@ -177,6 +178,18 @@ async def test_missed_weeks_reach_each_receiver_once_whatever_fails(site: Site) 
     await site.run("10-28T00:00", "11-01T00:00", to=to, every="friday 9:00", time_zone="America/Chicago")
     assert [week for week, _ in site.mails] == ["W42", "W43", "W42", "W43"]
     assert site.mailbox.reached == [[BOSS], [BOSS], [TEAM], [TEAM]]
+
+
+@pytest.mark.slow
+async def test_a_tenants_quarterly_report_is_mailed_once(site: Site) -> None:
+    counters = {"scrape": f"{HOST}:9", "total": "requests_total", "bad": 'code="500"', "part": "tenant"}
+    site.service_settings = {"counters": counters}
+    entries = [{"title": "Acme", "every": "quarter", "services": ["shop/acme"], "public": True}]
+    async with site.collector():
+        await site.run("09-30T12:00", "10-02T00:00", entries=entries)
+        await site.run("11-01T00:00", "11-02T00:00", entries=entries)
+    (mail,) = site.mailbox.mails
+    assert mail["Subject"] == "Acme 2026-Q3: shop was not watched; no requests to shop were counted"
 
 
 @pytest.mark.slow
