@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from dashboards.status import wording
 from dashboards.status.source import Snapshot
 from fivenines_core.model.formatting import percent
-from fivenines_core.wire.public_status import Service
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
+from fivenines_core.wire.public_status import Service, Summary
 
 if TYPE_CHECKING:
     import jinja2
@@ -16,10 +17,11 @@ PAST_INCIDENTS_SHOWN = 10
 
 
 @cache
-def _templates() -> "jinja2.Environment":
+def templates() -> "jinja2.Environment":
+    """Return the templates of the status pages."""
     import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
 
-    templates = jinja2.Environment(
+    environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
@@ -27,16 +29,16 @@ def _templates() -> "jinja2.Environment":
         lstrip_blocks=True,
         auto_reload=False,
     )
-    templates.globals |= {"wording": wording, "percent": percent}
-    return templates
+    environment.globals |= {"wording": wording, "percent": percent}
+    return environment
 
 
-def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
-    """Render the page. ``folder`` is the relative address of ``/status/``, with which all links start."""
+def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: bool, has_subscriptions: bool) -> bytes:
+    """Render a page. ``folder`` is the relative address of its own path, with which all links start."""
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state == "resolved"]
-    page = (
-        _templates()
+    html = (
+        templates()
         .get_template("page.html")
         .render(
             snapshot=snapshot,
@@ -44,6 +46,9 @@ def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
             say=wording.Wording(summary),
             folder=folder,
             has_logo=has_logo,
+            has_subscriptions=has_subscriptions,
+            is_for_customer=page.name != MAIN_PAGE,
+            groups=_services_by_heading(page, summary),
             notices=[notice for notice in summary.notices if notice.ended_at is None],
             ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
             recent=past[:PAST_INCIDENTS_SHOWN],
@@ -51,7 +56,23 @@ def render_page(snapshot: Snapshot, folder: str, *, has_logo: bool) -> bytes:
             windows=[window for window in summary.maintenance if window.state in ("in_progress", "scheduled")],
         )
     )
-    return wording.printable(page).encode()
+    return wording.printable(html).encode()
+
+
+def _services_by_heading(page: StatusPage, summary: Summary) -> dict[str, list[Service]]:
+    """Group the services. Those without a heading come last, such as one that only the alarm engine knows of yet."""
+    by_name = {service.name: service for service in summary.services}
+    groups: dict[str, list[Service]] = {}
+    grouped: set[str] = set()
+    for group in page.groups:
+        names = [name for name in group.services if name in by_name]
+        if group.heading and names:
+            groups[group.heading] = [by_name[name] for name in names]
+            grouped.update(names)
+    for service in summary.services:
+        if service.name not in grouped:
+            groups.setdefault("Services", []).append(service)
+    return groups
 
 
 def render_badge(service: Service, kind: str) -> bytes:
@@ -66,5 +87,5 @@ def render_badge(service: Service, kind: str) -> bytes:
         colour = "operational" if is_met else "disrupted"
         value = percent(ratio) + (f" {wording.period(service)}" if service.watched_since else "")
         value += " (estimated)" if service.uptime_estimated else ""
-    badge = _templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
+    badge = templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()

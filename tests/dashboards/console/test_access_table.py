@@ -12,12 +12,11 @@ from tests.cfa.people.company import TOKENS, authorization, company_in, cookie, 
 CONSOLE = """
 everybody  GET       /healthz /api/health /ack/static/{name}
 everybody  POST      /api/session/end
-customers  GET       /status /status/ /status/summary.json /status/feed.atom /status/logo /status/static/{name}
-customers  GET       /status/badges/{name}/state.svg /status/badges/{name}/availability.svg
 readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/incidents/{id}
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
 readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
+readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
 job        GET,POST  /ping/{path}
@@ -26,6 +25,12 @@ operators  POST      /api/incidents/{id}/retract /api/incidents/{id}/resolve
 operators  POST      /api/silences /api/maintenance /api/notices
 operators  POST      /api/silences/{id}/end /api/maintenance/{id}/end /api/notices/{id}/end
 """
+STATUS_PAGE = """\
+WHO        GET       PAGE PAGE/ PAGE/summary.json PAGE/feed.atom PAGE/logo PAGE/static/{name}
+WHO        GET       PAGE/badges/{name}/state.svg PAGE/badges/{name}/availability.svg
+"""
+STATUS_PAGES = {"/status": "customers", "/status/for/{status_page}": "everybody", "/internal/status": "readers"}
+CONSOLE += "".join(STATUS_PAGE.replace("PAGE", path).replace("WHO", who) for path, who in STATUS_PAGES.items())
 ENGINE = """
 everybody  GET       /healthz /ready
 everybody  DELETE    /v1/session
@@ -37,6 +42,9 @@ readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fi
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
 readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /v1/report/outages /v1/report/this-week
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
+readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
+readers    GET       /v1/status-pages/for-maintenance
+readers    POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
 holder     POST      /v1/acknowledge
 invited    POST      /v1/sign-in
@@ -48,6 +56,8 @@ operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills
 operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id}
 token      GET,POST  /v1/users
 token      DELETE    /v1/users/{name}
+token      GET       /v1/subscribers
+token      POST      /v1/subscribers/remove
 """
 STANDBY = """
 everybody  GET       /healthz /ready
@@ -113,7 +123,7 @@ async def gets_through(company, server, row, name, secret):
     """Return whether a visitor passes a route's guard, with the secret as a session or as a token."""
     (method, route), group = row
     values = {"id": company.incident_id("hook"), "link": secret, "path": secret, "period": "none", "file": "none"}
-    path = route.format(name="link.css" if "static" in route else "db", **values)
+    path = route.format(name="link.css" if "static" in route else "db", status_page="acme", **values)
     path += f"?by={name}" if method == "DELETE" else ""
     ask, as_session = (company.console, cookie) if server == "console" else (company.engine, authorization)
     refusals = (404,) if group in ("holder", "invited", "job") else (401, 403)
