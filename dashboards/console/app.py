@@ -90,9 +90,9 @@ class Console:
         status_routes = StatusRoutes(self._config, self._engine.get)
         status_routes.add_routes(app)
         if self._config.has_subscriptions:
-            from dashboards.status.subscribing.routes import SubscriptionRoutes  # noqa: PLC0415 - an optional feature
+            from dashboards.subscribing.routes import SubscriptionRoutes  # noqa: PLC0415 - an optional feature
 
-            SubscriptionRoutes(self._engine).add_routes(app, status_routes)
+            SubscriptionRoutes(self._engine.send_for_visitor).add_routes(app, status_routes)
         self._links.add_routes(app.router)
         ActionRoutes(self._engine, self._visitors, renderer.clear_cache).add_routes(app.router)
         PingRoutes(self._engine).add_routes(app.router)

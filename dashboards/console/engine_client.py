@@ -137,10 +137,13 @@ class AlarmEngineClient:
             return EngineResponse(response.status, await response.read())
 
     async def send_for_visitor(self, path: str, body: object) -> EngineResponse:
-        """Post a visitor's form with the console's read token, and keep the cache. Raises :class:`Unavailable`."""
+        """Post a visitor's form with the console's read token, and keep the cache. Never raise."""
         fields = msgspec.to_builtins(body)
-        async with self._request("POST", path, self._read_headers(), VISITOR_TIMEOUT_SECONDS, fields) as response:
-            return EngineResponse(response.status, await response.read())
+        try:
+            async with self._request("POST", path, self._read_headers(), VISITOR_TIMEOUT_SECONDS, fields) as response:
+                return EngineResponse(response.status, await response.read())
+        except Unavailable as problem:
+            return EngineResponse(0, b"", str(problem))
 
     @asynccontextmanager
     async def stream(self, path: str, timeout_seconds: float) -> AsyncIterator[aiohttp.ClientResponse]:

@@ -44,7 +44,7 @@ readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
 readers    GET       /v1/status-pages/for-maintenance
-readers    POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
+programs   POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
 holder     POST      /v1/acknowledge
 invited    POST      /v1/sign-in

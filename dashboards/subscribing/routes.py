@@ -4,20 +4,20 @@ Mail scanners open every link, so a GET only shows a button. A POST uses no cook
 its proof is the token in the link.
 """
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from urllib.parse import parse_qsl
 
 import msgspec
 from aiohttp import web
 
-from dashboards.console.engine_client import AlarmEngineClient, Unavailable
 from dashboards.status.rendering import templates
 from dashboards.status.routes import SiteHandler, StatusRoutes
 from dashboards.status.site import Site, not_found
-from dashboards.status.subscribing import screens
-from dashboards.status.subscribing.screens import Screen
+from dashboards.status.source import EngineResponse
 from dashboards.status.wording import printable
+from dashboards.subscribing import screens
+from dashboards.subscribing.screens import Screen
 from fivenines_core.wire.api_subscriptions import (
     CONFIRM_PATH,
     MAX_ADDRESS_CHARACTERS,
@@ -34,6 +34,9 @@ HEADERS = {
     "X-Robots-Tag": "noindex, nofollow",
 }
 
+Post = Callable[[str, object], Awaitable[EngineResponse]]
+"""A function that posts a body to a path of the alarm engine."""
+
 
 class _Refusal(msgspec.Struct):
     error: str
@@ -42,8 +45,8 @@ class _Refusal(msgspec.Struct):
 class SubscriptionRoutes:
     """The subscribers' screens. The alarm engine checks and stores what they post."""
 
-    def __init__(self, engine: AlarmEngineClient) -> None:
-        self._engine = engine
+    def __init__(self, post: Post) -> None:
+        self._post = post
 
     def add_routes(self, app: web.Application, status_routes: StatusRoutes) -> None:
         """Register the routes below every status page."""
@@ -78,12 +81,12 @@ class SubscriptionRoutes:
 
     async def _send(self, path: str, body: object, success: Screen, refusals: Mapping[str, Screen]) -> Screen:
         """Post to the alarm engine, and return the screen for its response. Its own words are not for visitors."""
+        response = await self._post(path, body)
+        if response.status == 200:
+            return success
         try:
-            response = await self._engine.send_for_visitor(path, body)
-            if response.status == 200:
-                return success
             refusal = msgspec.json.decode(response.body, type=_Refusal)
-        except (Unavailable, msgspec.DecodeError):
+        except msgspec.DecodeError:  # also if there was no response
             return screens.UNAVAILABLE
         return refusals.get(refusal.error, screens.UNAVAILABLE)
 

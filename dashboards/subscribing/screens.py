@@ -65,8 +65,8 @@ BAD_ADDRESS = Screen(
 EXPIRED_LINK = Screen(
     heading="This link no longer works",
     paragraphs=(
-        f"It has expired, or was not copied in full. A link works for {CONFIRM_WITHIN_DAYS} days.",
-        "Subscribe again to get a new one.",
+        f"A link expires after {CONFIRM_WITHIN_DAYS} days, or when you unsubscribe.",
+        "If you copied it, check that you copied all of it.",
     ),
     status=404,
     tone="problem",
