@@ -54,6 +54,7 @@ from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import listener_url
+from fivenines_core.model.status_page import parts_on
 from fivenines_core.wire.api_monitoring import Delivery
 
 if TYPE_CHECKING:
@@ -232,6 +233,8 @@ async def build(
         jobs |= ports.troubles(engine, store, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
+        if parts_on(config.status_pages):
+            jobs["published-parts"] = api.status_pages.part_counts.keep_current
         jobs |= features.pagerduty_tasks(ports.monotonic, stack)
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)

@@ -39,7 +39,7 @@ class StatusPageApi:
         self._services = services
         self._counts = counts
         self._pages = {page.name: page for page in engine.config.status_pages}
-        self._part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
+        self.part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
         self._last_action = 0
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
@@ -49,7 +49,7 @@ class StatusPageApi:
     async def close(self) -> None:
         """Cancel the reads that are in progress."""
         await self._counts.close()
-        await self._part_counts.close()
+        await self.part_counts.close()
 
     async def get(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/status-page?page=NAME``, or the main page with ``?service=NAME&service=…``."""
@@ -89,7 +89,7 @@ class StatusPageApi:
             ):
                 return cached.situation
             uptime = self._services.uptime
-            part_counts = await self._part_counts.get()
+            part_counts = await self.part_counts.get()
             await uptime.refresh()
             await self._catch_up()
             situation = Situation(

@@ -55,6 +55,7 @@ class PartCounts:
         """By service, part and source, the number of a *line*, which indexes ``_sums`` and ``_failing``."""
         self._line_of_key: dict[TotalKey, int] = {}
         self._sums = np.zeros((2, 0), np.int64)
+        self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
         """The four numbers of each failing interval, packed. Thousands of small arrays would take far more memory."""
 
@@ -63,6 +64,7 @@ class PartCounts:
         copied = PartCounts(self.services, self._renames, self._only)
         copied._lines = deepcopy(self._lines)
         copied._line_of_key = dict(self._line_of_key)
+        copied._first_counted_at = self._first_counted_at.copy()
         copied._sums = self._sums.copy()
         copied._failing = [line.copy() for line in self._failing]
         return copied
@@ -85,11 +87,17 @@ class PartCounts:
                 by_source[source] = PartRequests(good, bad, *failing)
         return by_source
 
+    def first_counted_at(self, service: str, part: str) -> float:
+        """Return the time of a part's first counts to within a day, or infinity if it has none."""
+        lines = self._lines[service].get(part, {}).values()
+        return min((float(self._first_counted_at[line]) for line in lines), default=np.inf)
+
     def add_sums(self, totals: Totals) -> None:
         """Add totals that hold all requests of a time, however they are dated."""
         totals, lines = self._own_rows(totals)
         for sums, counts in zip(self._sums, good_and_bad(totals), strict=True):
             np.add.at(sums, lines, counts)
+        np.minimum.at(self._first_counted_at, lines, totals.start)
 
     def add_failing(self, totals: Totals) -> None:
         """Add totals that hold at least the intervals in which each part has failed."""
@@ -111,7 +119,9 @@ class PartCounts:
     def _own_rows(self, totals: Totals) -> tuple[Totals, Ints]:
         """Return the rows that belong to a line, and the line of each."""
         self._line_of_key |= {key: self._line_of(key) for key in totals.keys if key not in self._line_of_key}
-        self._sums = np.pad(self._sums, ((0, 0), (0, len(self._failing) - self._sums.shape[1])))
+        new_lines = len(self._failing) - self._sums.shape[1]
+        self._sums = np.pad(self._sums, ((0, 0), (0, new_lines)))
+        self._first_counted_at = np.pad(self._first_counted_at, (0, new_lines), constant_values=np.inf)
         lines = np.array([self._line_of_key[key] for key in totals.keys], np.int64)[totals.key]
         return totals.take(lines != _UNUSED), lines[lines != _UNUSED]
 

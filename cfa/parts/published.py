@@ -1,4 +1,4 @@
-"""Keep the last 90 days of counts of the parts that status pages show, while somebody asks for them (shell).
+"""Keep the last 90 days of counts of the parts that status pages show (shell).
 
 All but the last day is *settled*. It is read once a day, and again if an exclusion changes.
 """
@@ -25,6 +25,7 @@ WAIT_SECONDS = 1.0
 MIN_REST_SECONDS = 10.0
 REST_FACTOR = 20
 """The pause after a read is this many times as long as reading the unsettled counts took."""
+IDLE_REFRESH_SECONDS = 300.0
 KEPT_SECONDS = 1_800.0
 """Older counts are not used, because the failures since then would be missing from the figures."""
 
@@ -57,6 +58,12 @@ class PublishedCounts:
             self._task = asyncio.create_task(self._update())
         await asyncio.wait({self._task}, timeout=self._started_at + WAIT_SECONDS - time.monotonic())
         return self._counts if time.monotonic() - self._read_at < KEPT_SECONDS else None
+
+    async def keep_current(self) -> None:
+        """Read now and then until cancelled. A customer's page has few visitors, and the first must get figures too."""
+        while True:
+            await self.get()
+            await asyncio.sleep(MIN_REST_SECONDS if self._counts is None else IDLE_REFRESH_SECONDS)
 
     async def close(self) -> None:
         """Cancel a read that is in progress."""

@@ -11,7 +11,7 @@ from cfa.parts.book import PartBook
 from cfa.parts.counts import PartCounts
 from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.figures.downtime import least_budget_first
-from cfa.reports.figures.retention import missing_records
+from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
@@ -45,7 +45,11 @@ def add_named_parts(
             )
         )
         rows += _own_rows(name, timeline.rows(*span), by_id)
-    missing = (*report.missing, *missing_records(book, counts.services, report.span))
+    missing = (
+        *report.missing,
+        *missing_records(book, counts.services, report.span),
+        *late_parts(counts, report.named_parts, report.span),
+    )
     notes = UPTIME_NOTES if report.has_only_parts else (*UPTIME_NOTES, *report.accounting)
     return replace(
         report,

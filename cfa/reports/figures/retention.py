@@ -7,9 +7,11 @@ from math import inf
 from msgspec import structs
 
 from cfa.detectors.checks.record import RETENTION_SECONDS
+from cfa.parts.counts import PartCounts
 from cfa.reports.model.period import Period
 from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.statistics.spans import clip, length
+from fivenines_core.model.subject import owner_of, part_of
 
 MAX_IDLE_SECONDS = 7 * 86_400
 """A service may have no requests over the holidays. If its counts begin later than this, they may have expired."""
@@ -36,6 +38,17 @@ def missing_records(book: UptimeBook, services: Iterable[str], period: Period) -
             f"Before {_date(max(late_starts), period)}, counts of requests have expired or there were none. "
             "The downtime may lack failed requests of that time."
         )
+
+
+def late_parts(counts: PartCounts, names: Iterable[str], period: Period) -> Iterator[str]:
+    """Yield a note for each part whose counts begin late, as when ``part`` was set during the period."""
+    for name in names:
+        first_at = counts.first_counted_at(owner_of(name), part_of(name))
+        if period.start + MAX_IDLE_SECONDS < first_at < period.end:
+            yield (
+                f"No requests for “{part_of(name)}” were counted before {_date(first_at, period)}, "
+                "so the downtime has no failed requests of that time."
+            )
 
 
 def _late_start_of_counts(book: UptimeBook, service: str, period: Period) -> float | None:
