@@ -81,28 +81,27 @@ class SummarySource:
         return self._snapshot
 
     async def service(self, name: str) -> Service | None:
-        """Return one service or part, or None if it is not on the page."""
-        may_be_on_page = name in self._page.services if self._page.services else not is_part(name)
-        if not may_be_on_page:
+        """Return one service or part, or None if the page names only others.
+
+        A page that shows all services has no data for any other name, whether or not it is a tenant's.
+        """
+        if self._page.services and name not in self._page.services:
             return None
-        snapshot = await self.snapshot()
-        summary = snapshot.summary
+        summary = (await self.snapshot()).summary
         for service in summary.services:
             if service.name == name:
                 return service
-        if summary.services_total > len(summary.services):
+        if summary.services_total > len(summary.services) and not is_part(name):
             return await self._look_up(name)
-        return None if snapshot.has_history else _without_data(name)
+        return _without_data(name)
 
-    async def _look_up(self, name: str) -> Service | None:
+    async def _look_up(self, name: str) -> Service:
         """Fetch a service that is beyond the main page's limit. These queue one at a time, to leave room for pages."""
         try:
             async with asyncio.timeout(WAIT_SECONDS), self._lookup_lock:
                 response = await self._ask_engine(service=name, configured="true")
         except TimeoutError:
             return _without_data(name)
-        if response.status == 404:
-            return None
         summary = _decode(response)
         return summary.services[0] if summary else _without_data(name)
 

@@ -97,11 +97,18 @@ async def test_an_unknown_page_and_a_tenants_name_get_the_same_404(private):
 async def test_a_page_has_badges_only_for_its_own_names():
     own = [(ACME.path, "api/acme"), (ACME.path, "api%2Facme"), (ACME.path, "old/acme"), (BIRCH.path, quote(ODD_PART))]
     others = [(ACME.path, "api"), (BIRCH.path, "api/acme"), ("/status", "api%2Facme"), ("/status", "acme")]
-    async with console(renamed={"old": "api"}) as site:
+    async with console(renamed={"old": "api"}, public_services=["api"]) as site:
         shown = [await site.get(f"{path}/badges/{name}/availability.svg") for path, name in own]
         refused = [await site.get(f"{path}/badges/{name}/state.svg") for path, name in others]
     assert all(": 50" in ET.fromstring(badge.text)[0].text for badge in shown)
     assert {(response.status, response.text) for response in refused} == {(404, refused[0].text)}
+
+
+async def test_the_page_of_all_services_has_the_same_badge_for_a_tenant_and_an_unknown_name():
+    async with console() as site:
+        for name in ("api/acme", "api/nobody", "acme", "nobody"):
+            badge = await site.get(f"/status/badges/{name}/state.svg")
+            assert ET.fromstring(badge.text)[0].text == f"{name}: no data"
 
 
 async def test_pages_with_one_title_have_their_own_feed_ids_and_the_main_page_keeps_its_id():

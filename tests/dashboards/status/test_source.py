@@ -84,8 +84,8 @@ async def test_all_pages_together_get_only_a_share_of_the_engines_time(engine):
 
 
 @in_virtual_time
-async def test_only_a_configured_service_beyond_the_limit_has_a_badge(engine):
+async def test_only_a_configured_service_beyond_the_limit_has_data(engine):
     source = engine.source()
     assert (await source.service("blog")).state == "operational"
-    assert await source.service("acme") is None
-    assert await source.service("api/acme") is None
+    for name in ("acme", "api/acme"):
+        assert await source.service(name) == Service(name=name, title=name, state="no_data")
