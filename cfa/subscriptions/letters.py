@@ -55,10 +55,10 @@ class Letters:
             headline="Confirm your subscription",
             colour=_BLUE,
             text="Please confirm that you want to get this status page's incident updates, notices and planned "
-            f"maintenance by mail. The link works for {CONFIRM_WITHIN_DAYS} days.",
+            f"maintenance by email. The link works for {CONFIRM_WITHIN_DAYS} days.",
             button="Confirm subscription",
             button_url=f"{self._url}/confirm?token={subscription.confirm_token}",
-            footer="If you did not ask for this, you can ignore this mail.",
+            footer="If you did not ask for this, you can ignore this email.",
         )
         return self._mail(subscription, body, f"confirmation {subscription.requested_at}", now)
 
@@ -72,7 +72,7 @@ class Letters:
             facts=news.facts,
             button="View the status page",
             button_url=self._url,
-            footer="You get this mail because you subscribed to this status page.",
+            footer="You get this email because you subscribed to this status page.",
         )
         return self._mail(subscription, body, f"mailing {mailing.number} {mailing.at}", now)
 

@@ -13,7 +13,7 @@ OPTIONAL = {
     "cfa": "bulk deployments detectors.counters detectors.store fire_drills openapi pagerduty reports standby subscriptions",
     "cluster": "api contract node storage",
     "collector": "audit bulk.store customers.metric_receivers export gateway.routes history jetstream scrape",
-    "dashboards": "boards rules",
+    "dashboards": "boards rules subscribing",
     "fivenines": "analysis backup importing practice simulation",
 }
 PROGRAM = """
