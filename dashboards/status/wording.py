@@ -34,6 +34,7 @@ HEADLINES: Mapping[str, str] = {
 }
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
+TOTAL_OUTAGE_SHARE = 0.9
 MAX_OUTAGE_LINES = 10
 _INVALID_IN_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
@@ -170,7 +171,10 @@ class Wording:
             return f"since {self.time(outage.started_at)}"
         span, length = self.span(outage.started_at, outage.ended_at), _length(outage.duration_seconds or 0.0)
         if outage.downtime_seconds and _length(outage.downtime_seconds) != length:
-            return f"partial outage, {span}, counted as {_length(outage.downtime_seconds)} of downtime"
+            # The first and the last count of a total outage have some successes too.
+            is_partial = outage.downtime_seconds < TOTAL_OUTAGE_SHARE * (outage.duration_seconds or 0.0)
+            kind = "partial outage" if is_partial else "outage"
+            return f"{kind}, {span}, counted as {_length(outage.downtime_seconds)} of downtime"
         return f"lasted {length}, {span}"
 
     def notice_title(self, notice: Notice) -> str:

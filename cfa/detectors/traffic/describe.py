@@ -73,7 +73,8 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
         part_label=labels.get(by_part, ""),
         worst_parts=_worst_parts(failing[by_part]),
         only_part=min(parts) if len(parts) == 1 and WHOLE not in parts else None,
-        is_limited_to_parts=WHOLE not in parts,
+        # A dominant tenant's failure pages as the whole service's, but the small ones may work.
+        is_limited_to_parts=WHOLE not in parts or failing[by_part].places.spares_a_part(),
         zone=servers.concentration("zone") if servers else None,
         version=servers.concentration("version") if servers else None,
         lone_client=lone_client,

@@ -88,7 +88,7 @@ class TrafficDetector:
 
     def fault_of_part(self, service: str, part: str) -> PartFault | None:
         """Return how the requests of one part fail now, or None if they do not."""
-        return fault_of(self._state.services.get(service, ServiceTraffic()), part)
+        return fault_of(self._state.services.get(service, ServiceTraffic()), part, self._state.ticked_at)
 
     def pending_outages(self) -> list[RecordedOutage]:
         """Return the failures of all services that go on, but are not on record yet."""
@@ -184,6 +184,8 @@ class TrafficDetector:
 
         service = self._inventory.services[name]
         traffic.end_failures_found_by(monitor.joint.closed_at)
+        if not traffic.has_failures:
+            self._record(name)  # what goes on after a resolve by hand is a new outage, of the next incident
         traffic.tick(service, self._false_pages_per_year / len(self._state.services), at)
         if traffic.has_failures:
             # A fault in the measurement must not cost the page.

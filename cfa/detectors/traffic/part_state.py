@@ -1,24 +1,45 @@
 """Say how the requests of one part are doing now, whatever happens to the others (pure)."""
 
+from itertools import takewhile
 from typing import Literal
 
 from cfa.detectors.checks.traffic_report import WHOLE
+from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.detectors.traffic.describe import failing_parts
+from cfa.detectors.traffic.hosts import UNREAD_SECONDS
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.source import SourceTraffic
 
-PartFault = Literal["failing", "degraded"]
+PartFault = Literal["failing", "degraded", "unknown"]
 """``failing`` deserves a page. ``degraded`` is milder, has only just begun, or is not proven for this part."""
+MIN_FAILURES_IN_A_ROW = 2
 
 
-def fault_of(traffic: ServiceTraffic, part: str) -> PartFault | None:
+def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None:
     """Return the worst fault of a part by any source, or None if it has none."""
     faults = {_own_fault(source, part) for source in traffic.sources.values()}
     if "failing" in faults:
         return "degraded" if traffic.lone_client.name else "failing"
     if "degraded" in faults or _may_share_general_failure(traffic, part):
         return "degraded"
+    counting = [source for source in traffic.sources.values() if part in source.parts]
+    if any(_have_latest_requests_failed(source, part, now) for source in counting):
+        return "degraded"
+    if counting and all(_is_unreadable(source, now) for source in counting):
+        return "unknown"
     return None
+
+
+def _have_latest_requests_failed(source: SourceTraffic, name: str, now: float) -> bool:
+    """Return whether a part has had only failures of late. With few requests, it takes minutes to prove an outage."""
+    part = source.parts[name]
+    without_success = takewhile(lambda tick: not tick.good, reversed(part.history))
+    is_recent = now - part.requested_at <= VANISHED_SECONDS
+    return is_recent and sum(tick.bad for tick in without_success) >= MIN_FAILURES_IN_A_ROW
+
+
+def _is_unreadable(source: SourceTraffic, now: float) -> bool:
+    return bool(source.hosts.unread_since) and now - source.hosts.read_at > UNREAD_SECONDS
 
 
 def _own_fault(source: SourceTraffic, name: str) -> PartFault | None:
@@ -46,7 +67,8 @@ def _may_share_general_failure(traffic: ServiceTraffic, part: str) -> bool:
     down = [source for source in traffic.sources.values() if _own_fault(source, WHOLE) == "failing"]
     if all(_has_worked_meanwhile(source, part) for source in down):
         return False
-    return all(WHOLE in failing_parts(source) for source in traffic.sources.values() if source.failures)
+    failing = [source for source in traffic.sources.values() if source.failures]
+    return all(WHOLE in failing_parts(source) and not source.places.spares_a_part() for source in failing)
 
 
 def _has_worked_meanwhile(source: SourceTraffic, name: str) -> bool:

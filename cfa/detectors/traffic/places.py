@@ -14,6 +14,7 @@ from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import OTHER
 
 Dimension = Literal["part", "zone", "version", "host"]
 
@@ -21,6 +22,8 @@ KEPT_TICKS = 6
 FORGET_SECONDS = 600.0
 MIN_MISSING_FAILURES = 10
 """The other places are known to work if they would have had this many failures at the worst one's rate."""
+MISSING_TO_BE_SPARED = 20
+"""A part is spared if it has no failure where it would have had this many at the service's share."""
 LASTING_TICKS = 3
 """A single burst shows in fewer ticks than this."""
 MIN_OTHER_CLIENTS = 2
@@ -158,6 +161,13 @@ class Places(msgspec.Struct):
         others_share = (failures.total() - own_failures) / max(1, requests.total() - own_requests)
         failing_ticks = [tick for tick in self.ticks if tick.failures["part"].keys() - parts]
         return len(failing_ticks) >= LASTING_TICKS and others_share >= own_share / 2
+
+    def spares_a_part(self) -> bool:
+        """Return whether some part clearly works. ``other`` does not count, as it may hold only health checks."""
+        requests, failures = self._counts("part")
+        share = failures.total() / max(1, requests.total())
+        flawless = (count for part, count in requests.items() if not failures[part] and part != OTHER)
+        return share * max(flawless, default=0) >= MISSING_TO_BE_SPARED
 
     def are_nearly_all(self, parts: Collection[str]) -> bool:
         """Return whether these parts have nearly all requests."""

@@ -89,7 +89,7 @@ def remove(
 
 
 def _table(listed: Sequence[Subscriber], zone: tzinfo) -> str:
-    rows = [("PAGE", "ADDRESS", "CONFIRMED", "DELIVERY PROBLEM")]
+    rows: list[tuple[str, ...]] = [("PAGE", "ADDRESS", "CONFIRMED", "DELIVERY PROBLEM")]
     for subscriber in listed:
         confirmed = f"{datetime.fromtimestamp(subscriber.confirmed_at, zone):%Y-%m-%d}"
         rows.append((subscriber.page, one_line(subscriber.address), confirmed, one_line(subscriber.problem) or "-"))

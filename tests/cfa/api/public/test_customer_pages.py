@@ -139,3 +139,32 @@ def test_an_idle_tenant_is_not_operational_while_all_requests_fail(story):
 def test_a_part_has_no_figure_before_the_ledger_is_read(story):
     services = story.summary("api/acme", "api/birch").services
     assert [(each.title, each.uptime) for each in services] == [("API (acme)", None), ("API (birch)", None)]
+
+
+def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
+    story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
+    story.play(80, lambda stream: stream.part != "elm")
+    (outage,) = story.evaluator.checks.recorder.outages["api"].values()
+    assert (story.page("acme").state, outage.is_limited_to_parts) == ("operational", True)
+
+
+def test_a_tiny_tenant_is_not_operational_while_its_requests_fail(story):
+    story.per_second["acme"] = 0.2
+    story.play(20)
+    story.play(32, failing(1, part="acme"))
+    assert story.page("acme").state == "degraded"
+
+
+def test_a_part_whose_counters_cannot_be_read_has_no_data(story):
+    story.unreadable = {"servers"}
+    story.play(45)
+    assert story.page("acme").state == "no_data"
+
+
+def test_what_goes_on_after_a_resolve_by_hand_is_listed_as_ongoing(story):
+    story.play(65, BIRCH_FAILS)
+    story.act("resolve", story.incident_id)
+    story.play(65, BIRCH_FAILS)
+    page = story.page("birch")
+    assert [entry.state for entry in page.incidents] == ["ongoing", "resolved"]
+    assert page.services[0].downtime_seconds == pytest.approx(125, abs=6)
