@@ -23,7 +23,7 @@ _FORBIDDEN_BY_POLICY = re.compile(r"^[45]\.7\.|relay(ing)? (access|denied|not)",
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """Why a mail was not accepted.
+    """A failed attempt to send a mail.
 
     If it ``is_about_mailbox``, there is nothing for an operator to repair. If it ``stops_all``, the server takes no
     mail for anybody.

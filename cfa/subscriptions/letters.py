@@ -1,4 +1,4 @@
-"""Write the mails to subscribers, as text and as HTML (pure).
+"""Write the mails to subscribers, as text and as HTML (shell).
 
 Mail clients drop style sheets, so all styles are inline. The text sets no colour, and follows the client's theme.
 """

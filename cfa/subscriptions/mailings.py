@@ -32,7 +32,7 @@ class Mailing(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PageMailings(msgspec.Struct, kw_only=True):
-    """What has been queued for one page. The tokens of its subscribers are derived from ``secret``."""
+    """The queue and the history of one page. The tokens of its subscribers are derived from ``secret``."""
 
     secret: str
     last_number: int = 0

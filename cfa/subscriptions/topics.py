@@ -61,7 +61,7 @@ class Topic:
 
 
 class Series(NamedTuple):
-    """What all windows of one maintenance have in common."""
+    """The id and the announcement time that all windows of one maintenance share."""
 
     id: str
     announced_at: float
