@@ -37,10 +37,12 @@ class _OutageInterval(NamedTuple):
     service_share: float
 
     def of_part(self, failed: int, requests: int) -> list[Stretch]:
-        if failed / requests < STRAY_FRACTION * self.service_share:
+        is_crowded = len(self.outage.parts) >= CROWDED_PARTS
+        is_single_failure = failed == 1 and not is_crowded
+        if is_single_failure or failed / requests < STRAY_FRACTION * self.service_share:
             return []
         share = failed / max(requests, MIN_REQUESTS)
-        if len(self.outage.parts) >= CROWDED_PARTS:
+        if is_crowded:
             # With room it would have been named, so it is not spared for its few requests, up to the service's share.
             share = max(share, min(failed / requests, self.service_share))
         factor = share / self.service_share

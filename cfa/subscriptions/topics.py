@@ -84,7 +84,9 @@ def topics_of(content: PageContent, series: Mapping[str, Series]) -> dict[str, T
     summary = content.summary
     topics = dict.fromkeys(content.open_alerts, Topic())  # a page lists only its newest incidents
     for incident in summary.incidents:
-        is_over = incident.state == "resolved" and incident.id not in content.open_alerts
+        has_alert_ended = incident.state == "resolved" and incident.id not in content.open_alerts
+        # An operator may resolve an incident by hand while this customer still has the outage.
+        is_over = has_alert_ended and not _remaining_problems(summary, incident.services)
         topics[incident.id] = _incident(summary, incident, is_over=is_over)
     for notice in summary.notices:
         topics[notice.id] = _notice(summary, notice)
@@ -108,7 +110,6 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
         facts = [("Posted", _time(summary, update.at))]
         if is_over:
             facts.append(("Incident", "Resolved"))
-            facts += _remaining_problems(summary, incident.services)
         post_id = hashlib.sha256(f"{incident.id} {update.at} {update.text}".encode()).hexdigest()
         news = News("Update", services, update.text, tuple(facts))
         posts.append(Post(post_id, update.at.timestamp(), news, awaits_ending=not is_over))
@@ -118,7 +119,6 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
     facts = [("Began", _time(summary, incident.started_at))]
     if ends := [outage.ended_at for outage in incident.outages if outage.ended_at]:
         facts.append(("Ended", _time(summary, max(ends))))
-    facts += _remaining_problems(summary, incident.services)
     return Topic(posts, News("Resolved", services, "This incident has been resolved.", tuple(facts)))
 
 

@@ -152,3 +152,8 @@ async def test_a_stray_failure_does_not_get_the_times_of_several_other_tenants(f
     of_both = outage("servers", 100, 200, 0.5, parts=naming("elm", "oak"), is_limited_to_parts=is_limited)
     parts = await parts_of(rows, [of_both])
     assert [row.kind for row in parts.timeline("acme").rows(START, END)] == ["counted"]
+
+
+async def test_a_tiny_tenants_single_failure_does_not_get_the_times_of_a_general_outage():
+    parts = await parts_of([servers(0, 2000, 1000), servers(0, 5, 1, ELM)], [outage("servers", 100, 200)])
+    assert [row.kind for row in parts.timeline("elm").rows(START, END)] == ["counted"]

@@ -147,3 +147,15 @@ def test_a_series_is_announced_once_and_cancelled_once(story):
         assert story.mails() == []
     story.act("expire", name)
     assert story.mails() == ["Maintenance cancelled"]
+
+
+def test_a_resolve_by_hand_is_not_mailed_while_the_service_fails(story):
+    story.run(20, down("shop"))
+    story.act("publish", story.incident_id, text="We are on it")
+    assert story.mails() == ["Update"]
+    story.act("resolve", story.incident_id)
+    for _ in range(10):
+        assert story.mails() == []
+        story.run(2, down("shop"))
+    story.run(700)
+    assert story.mails() == ["Resolved"]
