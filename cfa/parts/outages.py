@@ -81,12 +81,19 @@ class TrafficOutages:
         unnamed = self._in_proportion(part, requests)
         return [*named, *(outage for outage in unnamed if not _is_measured_by(named, outage))]
 
+    def _is_named_in(self, part: str, source: int, start: int) -> bool:
+        """Return whether an outage of the part's own explains the failures that a source has counted in an interval."""
+        own = (outage for outage in self.naming.get(part, ()) if outage.source == TRAFFIC_SOURCES[source])
+        return any(seconds_between(outage.parts[part], start, start + INTERVAL_SECONDS) for outage in own)
+
     def _in_proportion(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
         by_outage: dict[str, list[Stretch]] = defaultdict(list)
         for source, own in requests.items():
             intervals = self._intervals[source]
             for index, start in enumerate(own.starts.tolist()):
-                for interval in intervals.get(start, ()):
+                if start not in intervals or self._is_named_in(part, source, start):
+                    continue
+                for interval in intervals[start]:
                     if _may_include(interval.outage, part):
                         by_outage[interval.outage.id] += interval.of_part(
                             int(own.failed[index]), int(own.requests[index])

@@ -51,7 +51,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     parts: dict[str, tuple[Stretch, ...]] = {}
     """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
     is_limited_to_parts: bool = False
-    """True if it has spared the parts that it does not name."""
+    """True as long as nothing shows that it has hit the parts that it does not name."""
 
     @property
     def measurement(self) -> Measurement:

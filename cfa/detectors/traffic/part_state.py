@@ -7,8 +7,10 @@ from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.detectors.traffic.describe import failing_parts
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
+from cfa.detectors.traffic.part import PartTraffic
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.source import SourceTraffic
+from fivenines_core.wire.marks import NEVER
 
 PartFault = Literal["failing", "degraded", "unknown"]
 """``failing`` deserves a page. ``degraded`` is milder, has only just begun, or is not proven for this part."""
@@ -25,7 +27,9 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
     counting = [source for source in traffic.sources.values() if part in source.parts]
     if any(_have_latest_requests_failed(source, part, now) for source in counting):
         return "degraded"
-    if counting and all(_is_unreadable(source, now) for source in counting):
+    readable = [source for source in counting if not _is_unreadable(source, now)]
+    is_seen_to_work = any(not _has_given_up(source.parts[part]) for source in readable)
+    if counting and not is_seen_to_work:
         return "unknown"
     return None
 
@@ -36,6 +40,11 @@ def _have_latest_requests_failed(source: SourceTraffic, name: str, now: float) -
     without_success = takewhile(lambda tick: not tick.good, reversed(part.history))
     is_recent = now - part.requested_at <= VANISHED_SECONDS
     return is_recent and sum(tick.bad for tick in without_success) >= MIN_FAILURES_IN_A_ROW
+
+
+def _has_given_up(part: PartTraffic) -> bool:
+    """Return whether a part has made no request since its failure, so that nothing shows a recovery."""
+    return part.failed_at != NEVER and part.failed_at == part.requested_at
 
 
 def _is_unreadable(source: SourceTraffic, now: float) -> bool:

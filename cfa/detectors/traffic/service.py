@@ -248,7 +248,7 @@ class ServiceTraffic(msgspec.Struct):
             scope=outage.scope or {},
             is_ongoing=is_ongoing,
             source=source,
-            is_limited_to_parts=outage.scope is not None and not outage.was_general,
+            is_limited_to_parts=not outage.was_general,
             parts={} if outage.is_lone_client else self._parts_named_by(source),
         )
 

@@ -157,3 +157,9 @@ async def test_a_stray_failure_does_not_get_the_times_of_several_other_tenants(f
 async def test_a_tiny_tenants_single_failure_does_not_get_the_times_of_a_general_outage():
     parts = await parts_of([servers(0, 2000, 1000), servers(0, 5, 1, ELM)], [outage("servers", 100, 200)])
     assert [row.kind for row in parts.timeline("elm").rows(START, END)] == ["counted"]
+
+
+async def test_a_tenants_own_outage_does_not_draw_it_into_the_next_one():
+    rows = [servers(0, 2500, 500), servers(0, 200, 100, ELM)]
+    later = outage("servers", 250, 300, 0.9, parts=naming("acme", start=250, end=300))
+    assert await downtime(rows, [ELMS_OUTAGE, later]) == {"acme": 50, "elm": 100}

@@ -168,3 +168,13 @@ def test_what_goes_on_after_a_resolve_by_hand_is_listed_as_ongoing(story):
     page = story.page("birch")
     assert [entry.state for entry in page.incidents] == ["ongoing", "resolved"]
     assert page.services[0].downtime_seconds == pytest.approx(125, abs=6)
+
+
+def test_a_tenant_that_gives_up_has_not_recovered(story):
+    story.play(60, BIRCH_FAILS)
+    story.per_second["birch"] = 0
+    story.play(340)
+    assert (story.stored[story.incident_id].state, story.page("birch").state) == ("closed", "no_data")
+    story.per_second["birch"] = 1
+    story.play(15)
+    assert story.page("birch").state == "operational"
