@@ -28,6 +28,7 @@ SCREENS = {
     "incident.html": [INCIDENT],
     "locations.html": ["/locations"],
     "maintenance.html": ["/maintenance"],
+    "status_pages.html": ["/publishing"],
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],

@@ -50,7 +50,9 @@ async def test_a_year_has_the_outages_from_before_the_weeks_of_its_trends():
         "api/acme": ACMES_DOWNTIME,
     }
     assert {line.watched_seconds for line in report.uptime} == {365 * DAY}
-    assert (report.missing, report.trends.response.pages) == ((), 0)
+    (note,) = report.missing
+    assert note.startswith("No requests for “acme” were counted before 01 Feb 2026")
+    assert report.trends.response.pages == 0
     assert "Year 2026: 2 of 2 services met" in render(report)
 
 
