@@ -20,6 +20,8 @@ GAP_SECONDS = 70.0
 """A count that covers more than this follows missed samples."""
 JOINED_SECONDS = 10.0
 """The precision to which the times of counts matter."""
+MIN_REQUESTS_THROUGHOUT = 10
+"""If a count has this many requests and no success, no part of its time was healthy."""
 SETTLED_SECONDS = 240.0
 """No further count is expected for a minute that is this old."""
 KEPT_SECONDS = SETTLED_SECONDS + 2 * MINUTE
@@ -49,6 +51,11 @@ class _Count(NamedTuple):
 
     def failing_times(self, known: KnownTimes) -> list[Span]:
         """Return the times from which its failures are taken to be."""
+        # A tenant may have been down for long when the checks begin to fail too.
+        has_failed_throughout = self.failures == self.requests and self.requests >= MIN_REQUESTS_THROUGHOUT
+        if has_failed_throughout and self.until - self.since <= GAP_SECONDS:
+            return [(self.since, self.until)]
+
         down = clip(known.totally_down, self.since, self.until)
         seconds = self.until - self.since
         downtime_seconds = seconds * self.failures / self.requests

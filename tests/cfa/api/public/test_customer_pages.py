@@ -178,3 +178,11 @@ def test_a_tenant_that_gives_up_has_not_recovered(story):
     story.per_second["birch"] = 1
     story.play(15)
     assert story.page("birch").state == "operational"
+
+
+def test_checks_that_fail_during_a_tenants_outage_do_not_shorten_it(story):
+    story.play(47, BIRCH_FAILS)
+    story.play(6, BIRCH_FAILS, down("api"))
+    story.play(27, BIRCH_FAILS)
+    story.play(40)
+    assert story.page("birch").services[0].downtime_seconds == pytest.approx(80, abs=1)
