@@ -183,9 +183,10 @@ class TrafficDetector:
             return
 
         service = self._inventory.services[name]
-        traffic.end_failures_found_by(monitor.joint.closed_at)
-        if not traffic.has_failures:
-            self._record(name)  # what goes on after a resolve by hand is a new outage, of the next incident
+        have_some_ended = traffic.end_failures_found_by(monitor.joint.closed_at)
+        if have_some_ended and not traffic.has_failures:
+            # What goes on after a resolve by hand is a new outage. A fault in ending the old one must not cost its page.
+            self._checks.faults.run(f"service {name}", self._record, name)
         traffic.tick(service, self._false_pages_per_year / len(self._state.services), at)
         if traffic.has_failures:
             # A fault in the measurement must not cost the page.

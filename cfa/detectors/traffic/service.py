@@ -140,12 +140,18 @@ class ServiceTraffic(msgspec.Struct):
             if failure.end_reason:
                 self.sources[failure.source].parts[failure.part].end_failure()
 
-    def end_failures_found_by(self, at: float) -> None:
-        """Forget the failures that an operator's resolve has dealt with. If they go on, they are found anew."""
+    def end_failures_found_by(self, at: float) -> bool:
+        """Forget the failures that an operator's resolve has dealt with, and return whether there were any.
+
+        If they go on, they are found anew.
+        """
+        have_some_ended = False
         for source in self.sources.values():
             for name, failure in source.failures.items():
                 if failure.found_at <= at:
                     source.parts[name].end_failure()
+                    have_some_ended = True
+        return have_some_ended
 
     # --- Downtime ---
 

@@ -1,0 +1,19 @@
+"""A fault in the uptime record costs no page."""
+
+from cfa.detectors.traffic.service import ServiceTraffic
+from tests.cfa.detectors.traffic.story import TrafficStory, failing
+
+
+def test_failing_requests_page_before_and_after_a_resolve_by_hand(monkeypatch):
+    def fail(*_):
+        raise RuntimeError("the record is broken")
+
+    story = TrafficStory()
+    monkeypatch.setattr(ServiceTraffic, "take_records", fail)
+    monkeypatch.setattr(type(story.evaluator.checks.faults), "handle", lambda *_: None)
+    story.play(20)
+    story.play(65, failing(1.0))
+    assert len(story.pages()) == 1
+    story.act("resolve", story.sent[-1].incident.id)
+    story.play(65, failing(1.0))
+    assert len(story.pages()) == 2
