@@ -81,6 +81,23 @@ def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client:
     )
 
 
+def is_general_failure(sources: Sources) -> bool:
+    """Return whether the service fails as a whole, and the failures of single parts do not explain that."""
+    general = []
+    explained_shares = []
+    for source in sources.values():
+        if not source.failures:
+            continue
+        if WHOLE in failing_parts(source) and not source.places.spares_a_part():
+            general.append(source)
+        else:
+            explained_shares.append(_share_of(source))
+    if not explained_shares:
+        return bool(general)
+    # A balancer that knows no tenants also counts a single tenant's failures as those of the whole.
+    return any(_fails_beyond(source, max(explained_shares)) for source in general)
+
+
 def _fails_beyond(source: SourceTraffic, explained_share: float) -> bool:
     """Return whether a source keeps counting clearly more failures than another's failing parts explain."""
     whole = source.failures.get(WHOLE)

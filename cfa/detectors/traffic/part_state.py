@@ -5,7 +5,7 @@ from typing import Literal
 
 from cfa.detectors.checks.traffic_report import WHOLE
 from cfa.detectors.counters.policy import VANISHED_SECONDS
-from cfa.detectors.traffic.describe import failing_parts
+from cfa.detectors.traffic.describe import is_general_failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
 from cfa.detectors.traffic.part import PartTraffic
 from cfa.detectors.traffic.service import ServiceTraffic
@@ -76,8 +76,7 @@ def _may_share_general_failure(traffic: ServiceTraffic, part: str) -> bool:
     down = [source for source in traffic.sources.values() if _own_fault(source, WHOLE) == "failing"]
     if all(_has_worked_meanwhile(source, part) for source in down):
         return False
-    failing = [source for source in traffic.sources.values() if source.failures]
-    return all(WHOLE in failing_parts(source) and not source.places.spares_a_part() for source in failing)
+    return is_general_failure(traffic.sources)
 
 
 def _has_worked_meanwhile(source: SourceTraffic, name: str) -> bool:

@@ -221,3 +221,11 @@ def test_a_silent_failing_host_is_remembered_while_the_others_go_on_failing():
     story.play(90, failing(0.5))
     story.play(60)
     assert "resolve" not in story.kinds()
+
+
+@pytest.mark.parametrize(("lost_at_balancer", "of_others"), [(0, None), (0.5, "degraded")])
+def test_a_failing_tenant_does_not_explain_away_what_the_balancer_loses_of_the_others(lost_at_balancer, of_others):
+    story = started(ALL_THREE | {"clients": UNSPLIT | {"scrape": "10.0.0.2:9090"}})
+    story.play(90, together(tenants_down("cedar"), failing(lost_at_balancer, source="clients")))
+    assert story.evaluator.traffic.fault_of_part("api", "cedar") == "failing"
+    assert story.evaluator.traffic.fault_of_part("api", "acme") == of_others
