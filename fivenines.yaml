@@ -35,7 +35,7 @@ services: {}
 teams: {}
 # Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
 notify: []
-# A weekly or monthly report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
+# A scheduled report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
 # A status page for each customer (docs/guide/customers.md), e.g. {acme-7f3k: {title: Status for Acme, services: [api/acme]}}.
 status_pages: {}

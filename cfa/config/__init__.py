@@ -38,7 +38,7 @@ from fivenines_core.model.settings import (
     TokenFile,
     Url,
 )
-from fivenines_core.model.status_page import StatusPage
+from fivenines_core.model.status_page import StatusPage, is_part, parts_on
 from fivenines_core.model.time_zones import TimeZone
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
@@ -336,6 +336,12 @@ class CfaConfig(Frozen):
     def has_customer_pages(self) -> bool:
         """True if there are status pages besides the main one."""
         return len(self.status_pages) > 1
+
+    @property
+    def published_parts(self) -> tuple[str, ...]:
+        """The parts that pages and reports name. They are sorted, so that a new order restarts no collector."""
+        reported = {name for report in self.all_reports for name in report.only if is_part(name)}
+        return tuple(sorted(parts_on(self.status_pages) | reported))
 
     @property
     def mail_server(self) -> SmtpConfig | None:

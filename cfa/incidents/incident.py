@@ -22,6 +22,7 @@ import msgspec
 from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, Phase
 from cfa.incidents.older_releases import infer_source
 from cfa.incidents.source import Source
+from fivenines_core.model.public_updates import current_updates
 from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, Severity, TimelineEntry
@@ -142,13 +143,7 @@ class Incident(IncidentRecord):
     @property
     def public_updates(self) -> list[TimelineEntry]:
         """The operators' updates for the status page, oldest first. Each retraction removes the newest one."""
-        updates: list[TimelineEntry] = []
-        for entry in self.timeline:
-            if entry.event == "published":
-                updates.append(entry)
-            elif entry.event == "retracted" and updates:
-                updates.pop()
-        return updates
+        return current_updates(self.timeline)
 
     @property
     def is_about_services(self) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
+from fivenines_core.model.public_updates import pages_of
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_concerned, is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import AffectedService, TimelineEntry
@@ -52,10 +53,8 @@ def readers_of(addressed: Sequence[str], services: Collection[str], pages: Seque
 
 
 def is_on_page(update: TimelineEntry, page: str) -> bool:
-    """Return whether a page shows an update. Older releases had only the main page."""
-    if update.pages is None:
-        return page == MAIN_PAGE
-    return page in update.pages
+    """Return whether a page shows an update."""
+    return page in pages_of(update)
 
 
 def is_in_report(update: TimelineEntry, name: str) -> bool:

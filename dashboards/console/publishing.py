@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from dashboards.console import wording
+from fivenines_core.model.public_updates import current_updates, pages_of
 from fivenines_core.model.status_page import MAIN_PAGE, is_part
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status_pages import Addressee, PageLink, UpdatePreview
@@ -40,7 +41,7 @@ def addressee_text(choice: Addressee) -> str:
 
 def readers_text(update: TimelineEntry) -> str:
     """Say where an update went, such as ``for api/acme on page acme-7f3k``."""
-    pages = (MAIN_PAGE,) if update.pages is None else update.pages  # older releases had only the main page
+    pages = pages_of(update)
     if pages:
         place = f"on {'page' if len(pages) == 1 else 'pages'} {_first_names(pages)}"
     else:
@@ -56,10 +57,5 @@ def _first_names(names: Sequence[str]) -> str:
 
 def latest_update(incident: Incident) -> TimelineEntry | None:
     """Return the newest public update that has not been retracted."""
-    updates: list[TimelineEntry] = []
-    for entry in incident.timeline:
-        if entry.event == "published":
-            updates.append(entry)
-        elif entry.event == "retracted" and updates:
-            updates.pop()
+    updates = current_updates(incident.timeline)
     return updates[-1] if updates else None

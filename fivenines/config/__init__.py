@@ -39,7 +39,7 @@ from fivenines.config.report import report_problems
 from fivenines.config.shares import PartCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
-from fivenines.config.status_pages import StatusPages, page_problems, page_warnings, published_parts
+from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
 from fivenines.config.status_url import StatusUrl, status_url_warnings
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
@@ -157,7 +157,7 @@ class Config(Watched):
         without_logos = tuple(replace(page, logo_file=None) for page in console.status_pages)
         cfa = self.cfa.model_copy(update={"status_pages": without_logos, "status_url": self.status_url})
         console = console.model_copy(update={"has_subscriptions": cfa.has_subscriptions})
-        collector = self.collector.model_copy(update={"published_parts": published_parts(cfa)})
+        collector = self.collector.model_copy(update={"published_parts": cfa.published_parts})
         return self.model_copy(update={"console": console, "cfa": cfa, "collector": collector})
 
     def shares(self, inventory: Inventory) -> Shares:

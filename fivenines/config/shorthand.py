@@ -42,7 +42,7 @@ class Watched(BaseModel):
     )
     teams: Teams = Field({}, description="The teams by name, each with its destinations, escalation and hours.")
     report: Annotated[Reports | None, NeededBy.ENGINE] = Field(
-        None, description="A weekly or monthly report, or a list of them. If unset, reports are made only on demand."
+        None, description="A scheduled report, or a list of them. If unset, reports are made only on demand."
     )
     time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC",

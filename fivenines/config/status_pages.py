@@ -7,7 +7,6 @@ from typing import Annotated, Any, NamedTuple
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field, Tag
 
-from cfa.config import CfaConfig
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines.config.misfits import unknown_service
 from fivenines_core.io.yaml_node import KeyPath
@@ -15,7 +14,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Holds, NeededBy, Public
-from fivenines_core.model.status_page import ServiceGroup, StatusPage, is_part, parts_on
+from fivenines_core.model.status_page import ServiceGroup, StatusPage, is_part
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.service_points import MAX_SERVICES
 from fivenines_core.wire.traffic import OTHER
@@ -126,12 +125,6 @@ def _under_headings(headings: Mapping[str, Iterable[str]], place: KeyPath) -> It
     for heading, names in headings.items():
         for index, name in enumerate(names):
             yield WrittenName(name, heading, (*place, heading, index))
-
-
-def published_parts(cfa: CfaConfig) -> tuple[str, ...]:
-    """Return the parts that pages and reports name. They are sorted, so that a new order restarts no collector."""
-    reported = {name for report in cfa.all_reports for name in report.only if is_part(name)}
-    return tuple(sorted(parts_on(cfa.status_pages) | reported))
 
 
 def page_problems(pages: Mapping[str, PageSettings], inventory: Inventory) -> Iterator[tuple[KeyPath, str]]:

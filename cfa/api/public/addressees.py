@@ -7,7 +7,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
 from cfa.services.book import UptimeBook
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import MAIN_PAGE, is_part, parts_on
+from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_status_pages import Addressee
 from fivenines_core.wire.traffic import ALL_SOURCES
@@ -23,8 +23,7 @@ class UpdateAddressees:
         self._pages = config.status_pages
         self._failed = _failed_parts(incident, services, book)
         self._is_about_parts = is_about_parts(incident)
-        in_reports = {name for report in config.all_reports for name in report.only if is_part(name)}
-        published = {name for name in parts_on(self._pages) | in_reports if owner_of(name) in services}
+        published = {name for name in config.published_parts if owner_of(name) in services}
         self._names = [*sorted(published & self._failed), *services, MAIN_PAGE, *sorted(published - self._failed)]
         """The choices, the likeliest first."""
         self.must_choose = self._is_about_parts and config.has_customer_pages
