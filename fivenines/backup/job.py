@@ -12,9 +12,8 @@ import msgspec
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import ConfigFiles, Layout
 from fivenines.backup.manifest import BackupError
-from fivenines.backup.naming import expired
 from fivenines.backup.schedule import Outcome
-from fivenines.backup.storage import open_storage
+from fivenines.backup.storage import UnconfirmedBackup, delete_expired, open_storage
 from fivenines.config.backup import BackupConfig
 
 
@@ -23,14 +22,13 @@ def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: 
     try:
         storage = open_storage(settings.to, settings.endpoint_url, settings.region)
         created = create_backup(layout, config_files, storage, scheduled=True)
+    except UnconfirmedBackup as error:
+        return Outcome(problem=str(error))
     except (BackupError, OSError, ValueError) as error:
         return Outcome(problem=f"no backup to {settings.to}: {error}")
     address = storage.address(created.name)
-    try:
-        for name in expired(storage.names(), created.name, settings.keep):
-            storage.delete(name)
-    except OSError as error:
-        return Outcome(address, f"{address} was written, but old backups cannot be deleted: {error}")
+    if problem := delete_expired(storage, created.name, settings.keep):
+        return Outcome(address, problem)
     if findings := created.verified.findings:
         return Outcome(address, f"{address} was written, but run `fivenines ledger verify`: {findings[0]}")
     return Outcome(address, left_out=tuple(created.verified.manifest.left_out))

@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import os
 import shutil
+import sqlite3
 import tempfile
 import time
 from collections.abc import Collection, Iterator
@@ -19,6 +20,10 @@ from fivenines.backup.scratch import require_space
 from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
+class PartlyRestored(BackupError):
+    """A restore failed after it had begun to move the state. The message says where everything is."""
+
+
 @dataclass(frozen=True)
 class Restored:
     """The folder of the former state, if there was any, and the people who came back with the backup."""
@@ -26,6 +31,7 @@ class Restored:
     set_aside: Path | None
     roles_by_user: dict[str, str]
     subscriber_count: int
+    notes: list[str]
 
 
 @contextlib.contextmanager
@@ -50,7 +56,7 @@ def stopped(layout: Layout) -> Iterator[None]:
 def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
     """Move the unpacked sections into their folders.
 
-    Raises :class:`BackupError`, before anything is changed, if there is state and ``force`` is False.
+    Existing state needs ``force``. After any error but :class:`PartlyRestored`, the state is as it was.
     """
     existing = {section: entries for section in layout.folders if (entries := layout.entries(section))}
     if not (unpacked / HISTORY).exists() and not layout.folders[HISTORY].is_relative_to(layout.folders[COLLECTOR]):
@@ -65,25 +71,49 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
     arrivals = {section: folder for section, folder in layout.folders.items() if (unpacked / section).exists()}
     for section, folder in arrivals.items():
         make_folder(folder, 0o700)
-        if folder.stat().st_dev != unpacked.stat().st_dev:
-            require_space(folder, sum(path.stat().st_size for path in (unpacked / section).rglob("*")))
+        _require_movable(list((unpacked / section).iterdir()), folder)
+    _require_movable([entry for entries in existing.values() for entry in entries], layout.state_dir)
+    roles, subscriber_count = _mark_restored(unpacked)
+
     set_aside = _set_aside(existing, layout.state_dir) if existing else None
-    for section, folder in arrivals.items():
-        for entry in (unpacked / section).iterdir():
-            shutil.move(entry, folder / entry.name)
-    if COLLECTOR in arrivals:
+    _move_in(unpacked, arrivals, set_aside)
+    notes = []
+    try:
+        _finish(layout)
+    except OSError as error:
+        notes.append(f"the restored files may not all be on disk, or belong to the state folder's owner: {error}")
+    return Restored(set_aside, roles, subscriber_count, notes)
+
+
+def _require_movable(entries: list[Path], target: Path) -> None:
+    """Raise :class:`BackupError` if moving the entries into the folder ``target`` is bound to fail."""
+    folders = [entry for entry in entries if entry.is_dir() and not entry.is_symlink()]
+    for folder in (target, *folders, *(entry.parent for entry in entries)):
+        if not os.access(folder, os.W_OK):
+            raise BackupError(f"{folder} cannot be written, so nothing was restored")
+    for folder in folders:
+        if folder.is_mount():
+            raise BackupError(f"{folder} is a mount point and cannot be set aside, so nothing was restored")
+    if on_other_disks := [entry for entry in entries if entry.lstat().st_dev != target.stat().st_dev]:
+        paths = (path for entry in on_other_disks for path in (entry, *entry.rglob("*")))
+        require_space(target, sum(path.lstat().st_size for path in paths))
+
+
+def _mark_restored(unpacked: Path) -> tuple[dict[str, str], int]:
+    """Tell the components that their state is from a backup. Return its users' roles and its number of subscribers."""
+    if (unpacked / COLLECTOR).exists():
         # As after a power cut, the collector skips the cursors that the engine may have read from its memory, and
         # records the gap as unobserved.
-        (arrivals[COLLECTOR] / LEDGER_JOURNAL).touch(0o600)
-    roles: dict[str, str] = {}
-    subscriber_count = 0
-    if ENGINE in arrivals and (database := arrivals[ENGINE] / ENGINE_DATABASE).exists():
+        (unpacked / COLLECTOR / LEDGER_JOURNAL).touch(0o600)
+    database = unpacked / ENGINE / ENGINE_DATABASE
+    if not database.exists():
+        return {}, 0
+    try:
         with StateStore(database) as store:
             store.mark_restored(time.time())
-            roles = {user.name: user.role for user in store.users()}
-            subscriber_count = store.subscriber_count()
-    _finish(layout)
-    return Restored(set_aside, roles, subscriber_count)
+            return {user.name: user.role for user in store.users()}, store.subscriber_count()
+    except sqlite3.Error as error:
+        raise BackupError(f"{ENGINE_DATABASE} cannot be prepared ({error}), so nothing was restored") from error
 
 
 def _outermost(folders: Collection[Path]) -> list[Path]:
@@ -93,12 +123,36 @@ def _outermost(folders: Collection[Path]) -> list[Path]:
 def _set_aside(existing: dict[str, list[Path]], state_dir: Path) -> Path:
     target = Path(tempfile.mkdtemp(prefix=f"{SET_ASIDE_PREFIX}{timestamp(time.time())}-", dir=state_dir))
     names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}  # as in a state folder, so that it works as one
-    for section, entries in existing.items():
-        folder = target / names.get(section, section)
-        folder.mkdir(parents=True, exist_ok=True)
-        for entry in entries:
-            shutil.move(entry, folder / entry.name)
+    with _if_cut_short(
+        f"Nothing was restored, but a part of the present state may have been moved to {target}. "
+        "Move it back, or restore again with --force, before you start fivenines."
+    ):
+        for section, entries in existing.items():
+            folder = target / names.get(section, section)
+            folder.mkdir(parents=True, exist_ok=True)
+            for entry in entries:
+                shutil.move(entry, folder / entry.name)
     return target
+
+
+def _move_in(unpacked: Path, arrivals: dict[str, Path], set_aside: Path | None) -> None:
+    outcome = "The backup was only partly restored. Restore again with --force before you start fivenines."
+    if set_aside:
+        outcome += f" The whole former state is in {set_aside}."
+    with _if_cut_short(outcome):
+        for section, folder in arrivals.items():
+            for entry in (unpacked / section).iterdir():
+                shutil.move(entry, folder / entry.name)
+
+
+@contextlib.contextmanager
+def _if_cut_short(outcome: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise PartlyRestored(f"{error}\n{outcome}") from error
+    except KeyboardInterrupt as error:
+        raise PartlyRestored(f"interrupted\n{outcome}") from error
 
 
 def _finish(layout: Layout) -> None:

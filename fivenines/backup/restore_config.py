@@ -1,56 +1,114 @@
-"""Put a backup's configuration files in place, without ever replacing an existing file (shell)."""
+"""Put a backup's configuration files in place, without ever replacing an existing file (shell).
+
+The configuration's folder is often read-only: a mounted ConfigMap or Secret, or /etc under systemd.
+"""
 
 import filecmp
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fivenines.backup.manifest import CONFIG, OUTSIDE_CONFIG, Manifest
+from fivenines.backup.manifest import CONFIG, OUTSIDE_CONFIG, BackupError, Manifest
+from fivenines_core.io.durable_files import make_folder, replacing
 
 SUFFIX = ".from-backup"
+COPIES_FOLDER = "config-from-backup"
 
 
 @dataclass(frozen=True)
-class ConfigPlan:
-    """The unpacked files by their target: ``missing`` ones to create, and ``differing`` ones to save beside it."""
+class _Unused:
+    """An unpacked file that was not put in place, its name within the configuration's folder, and the reason."""
 
-    missing: dict[Path, Path]
-    differing: dict[Path, Path]
-    notes: list[str]
+    source: Path
+    name: Path
+    reason: str
 
 
-def plan_config(manifest: Manifest, unpacked: Path, main: Path) -> ConfigPlan:
-    """Compare the backup's configuration with the one at ``main``.
+class ConfigRestore:
+    """Restores the configuration of an unpacked backup around the file ``main``."""
 
-    If ``main`` differs, the files that the backup includes are not created either, since it might include them too.
-    """
-    plan, root = ConfigPlan({}, {}, []), unpacked / CONFIG
-    sources = {main.parent / path.relative_to(root): path for path in sorted(root.rglob("*")) if path.is_file()}
-    if manifest.config_file:
-        sources[main] = sources.pop(main.parent / manifest.config_file)
-    is_other_config = main in sources and main.exists() and not _is_same(main, sources[main])
-    for target, source in sources.items():
-        if not target.exists() and not (is_other_config and target.suffix in (".yaml", ".yml", ".json")):
-            plan.missing[target] = source
-        elif not _is_same(target, source):
-            plan.differing[Path(f"{target}{SUFFIX}")] = source
-            problem = "differs from the backup's and was kept" if target.exists() else "was not created"
-            plan.notes.append(f"{target} {problem}; the backup's is {target}{SUFFIX}")
-    for name, original in manifest.outside_config.items():
-        source, target = unpacked / OUTSIDE_CONFIG / name, main.parent / f"{Path(name).name}{SUFFIX}"
-        if not _is_same(Path(original), source):
-            plan.differing[target] = source
-            plan.notes.append(f"the included file {original} is missing or differs; the backup's is {target}")
-    return plan
+    def __init__(self, manifest: Manifest, unpacked: Path, main: Path) -> None:
+        self._manifest = manifest
+        self._unpacked = unpacked
+        self._main = main
+        self._unused: list[_Unused] = []
+        self.created: list[Path] = []
+
+    def create_missing(self) -> None:
+        """Create the files that are missing here. Raises :class:`BackupError` if the main file cannot be created.
+
+        If the main file differs, the files that the backup includes are not created, since it might include them too.
+        """
+        main, sources = self._main, self._sources_by_target()
+        is_other_config = main in sources and main.exists() and not _is_same(main, sources[main])
+        for target, source in sources.items():
+            try:
+                if _is_same(target, source):
+                    continue
+                if target.exists():
+                    self._leave_unused(source, target, "differs from the backup's and was kept")
+                elif is_other_config and target.suffix in (".yaml", ".yml", ".json"):
+                    self._leave_unused(source, target, "was not created")
+                else:
+                    _copy(source, target.resolve())
+                    self.created.append(target)
+            except OSError as error:
+                if target == main:  # it says where the state belongs
+                    raise BackupError(
+                        f"{main} cannot be created ({error.strerror}), so nothing was restored; "
+                        "put the file there, or name one in a writable folder with --config"
+                    ) from error
+                self._leave_unused(source, target, f"was not restored ({error.strerror})")
+        for name, original in self._manifest.outside_config.items():
+            source = self._unpacked / OUTSIDE_CONFIG / name
+            if not _is_same(Path(original), source):
+                reason = f"the included file {original} is missing or differs"
+                self._unused.append(_Unused(source, Path(Path(name).name), reason))
+
+    def remove_created(self) -> None:
+        """Undo :meth:`create_missing`."""
+        for path in self.created:
+            path.resolve().unlink(missing_ok=True)
+
+    def save_unused(self, writable_folder: Path) -> list[str]:
+        """Save a copy of each file that was not put in place, and return a note on each. Never raises ``OSError``."""
+        notes = []
+        for file in self._unused:
+            try:
+                place = str(self._save(file, writable_folder))
+            except OSError as error:
+                member = file.source.relative_to(self._unpacked)
+                place = f"{member} in the archive, and could not be saved ({error.strerror})"
+            notes.append(f"{file.reason}; the backup's is {place}")
+        return notes
+
+    def _sources_by_target(self) -> dict[Path, Path]:
+        root, folder = self._unpacked / CONFIG, self._main.parent
+        sources = {folder / path.relative_to(root): path for path in sorted(root.rglob("*")) if path.is_file()}
+        if self._manifest.config_file:
+            sources[self._main] = sources.pop(folder / self._manifest.config_file)
+        return sources
+
+    def _leave_unused(self, source: Path, target: Path, problem: str) -> None:
+        self._unused.append(_Unused(source, target.relative_to(self._main.parent), f"{target} {problem}"))
+
+    def _save(self, file: _Unused, writable_folder: Path) -> Path:
+        name = f"{file.name}{SUFFIX}"
+        with suppress(OSError):
+            return _copy(file.source, self._main.parent / name)
+        make_folder(writable_folder / COPIES_FOLDER, 0o700)
+        return _copy(file.source, writable_folder / COPIES_FOLDER / name)
 
 
 def _is_same(path: Path, other: Path) -> bool:
     return path.is_file() and filecmp.cmp(path, other, shallow=False)
 
 
-def write_files(sources: dict[Path, Path]) -> None:
-    """Copy each source to its target, with its mode."""
-    for target, source in sources.items():
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.touch(0o600)
-        shutil.copy(source, target)
+def _copy(source: Path, target: Path) -> Path:
+    """Copy a file with its mode, wholly or not at all."""
+    make_folder(target.parent)
+    with source.open("rb") as original, replacing(target, mode=0o600) as copy:
+        shutil.copyfileobj(original, copy)
+    shutil.copymode(source, target)
+    return target

@@ -8,10 +8,14 @@ from typing import Any, Protocol
 
 from fivenines.backup.archive import CHUNK_BYTES, looks_like_backup
 from fivenines.backup.manifest import BackupError
-from fivenines.backup.naming import newest_of_each_ledger
+from fivenines.backup.naming import expired, newest_of_each_ledger
 from fivenines.backup.scratch import require_space
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, sync_folder
+
+
+class UnconfirmedBackup(BackupError):
+    """An archive was stored, but is not known to be safe there."""
 
 
 class Storage(Protocol):
@@ -58,7 +62,10 @@ class Folder(Storage):
     def put(self, archive: Path, name: str) -> None:
         """Rename the archive into place."""
         archive.replace(self._path / name)
-        sync_folder(self._path)
+        try:
+            sync_folder(self._path)
+        except OSError as error:
+            raise UnconfirmedBackup(f"{self.address(name)} was written, but may not be on disk: {error}") from error
 
     def fetch(self, name: str, scratch: Path) -> Path:  # noqa: ARG002 -- only a bucket needs it
         """Return the archive's own path."""
@@ -95,9 +102,12 @@ class Bucket(Storage):
             while chunk := file.read(CHUNK_BYTES):
                 sent.update(chunk)
                 upload.write(chunk)
-        with self._filesystem.open_input_stream(key, compression=None) as download:
-            while chunk := download.read(8 * CHUNK_BYTES):
-                stored.update(chunk)
+        try:
+            with self._filesystem.open_input_stream(key, compression=None) as download:
+                while chunk := download.read(8 * CHUNK_BYTES):
+                    stored.update(chunk)
+        except OSError as error:
+            raise UnconfirmedBackup(f"{self.address(name)} was uploaded, but cannot be read back: {error}") from error
         if stored.digest() != sent.digest():
             with contextlib.suppress(OSError):
                 self.delete(name)
@@ -150,3 +160,13 @@ def find_newest(storage: Storage) -> str:
         lines = [f"  {storage.address(name)}" for name in candidates]
         raise BackupError("\n".join(["there are backups of several ledgers; name one. The newest of each:", *lines]))
     return candidates[0]
+
+
+def delete_expired(storage: Storage, newest: str, keep: int) -> str | None:
+    """Delete the scheduled backups beyond ``keep``, now that ``newest`` is stored. Return the problem, if any."""
+    try:
+        for name in expired(storage.names(), newest, keep):
+            storage.delete(name)
+    except OSError as error:
+        return f"{storage.address(newest)} was written, but old backups cannot be deleted: {error}"
+    return None

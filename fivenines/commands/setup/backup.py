@@ -14,16 +14,16 @@ from collector.gateway.folder import GatewayFolder
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import Layout, find_config_files, find_layout
 from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchive
-from fivenines.backup.restore import Restored, restore_state, stopped
-from fivenines.backup.restore_config import plan_config, write_files
+from fivenines.backup.restore import PartlyRestored, Restored, restore_state, stopped
+from fivenines.backup.restore_config import ConfigRestore
 from fivenines.backup.scratch import format_size, scratch_folder
-from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
+from fivenines.backup.storage import Storage, delete_expired, find_newest, open_storage, split_location
 from fivenines.backup.verify import Verified, unpack_and_verify
 from fivenines.commands.shared.options import ConfigOption, StateDirOption, load_config_or_exit, print_warnings
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, default_file, load
-from fivenines.config.backup import BackupConfig, checked_location
+from fivenines.config.backup import DEFAULT_KEEP, BackupConfig, checked_location
 from fivenines.config.origin import Purpose
 from fivenines.embedded.config_files import destination_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings, saved_variables
@@ -47,6 +47,9 @@ BucketRegionOption = Annotated[str | None, typer.Option("--region", help="The bu
 def backup(
     file: FileArgument = None,
     verify: Annotated[bool, typer.Option("--verify", help="Only check an existing backup.")] = False,
+    scheduled: Annotated[
+        bool, typer.Option("--scheduled", help="For a timer: then delete old scheduled backups, down to backup.keep.")
+    ] = False,
     endpoint_url: EndpointOption = None,
     region: BucketRegionOption = None,
     config: ConfigOption = None,
@@ -55,13 +58,15 @@ def backup(
 ) -> None:
     """Save the state and the configuration in one verified archive, also while fivenines runs.
 
-    The archive holds secrets. In a folder it gets a generated name. Exit status 1 if the ledger has faults, or if
-    --verify finds the archive damaged.
+    The archive holds secrets. In a folder it gets a generated name. Exit status 1 if the ledger has faults, if
+    --scheduled cannot delete old backups, or if --verify finds the archive damaged.
 
     Example: fivenines backup /var/backups/fivenines.tar.gz
 
     Example: fivenines backup --verify s3://backups/fivenines/
     """
+    if verify and scheduled:
+        fail("fivenines backup: use either --verify or --scheduled")
     with _explaining_errors("backup"):
         if verify:
             storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
@@ -69,14 +74,22 @@ def backup(
                 result = _describe(address, verified)
             summary = f"{address} is intact: {_contents(verified)}."
         else:
-            loaded = load_config_or_exit(config, state_dir, FOR_COMMANDS if file else _FOR_SCHEDULE)
+            loaded = load_config_or_exit(config, state_dir, _FOR_SCHEDULE if scheduled or not file else FOR_COMMANDS)
             storage, name = _open(file, loaded.backup, endpoint_url, region)
+            if scheduled and name:
+                raise BackupError(f"--scheduled names the backups itself; name a folder, such as {file}/")
             layout = find_layout(loaded, run_by_up=state_dir is not None or (loaded.state_dir / RESOLVED).exists())
-            created = create_backup(layout, find_config_files(loaded), storage, name, steps=progress_bar)
+            created = create_backup(
+                layout, find_config_files(loaded), storage, name, scheduled=scheduled, steps=progress_bar
+            )
             address, verified = storage.address(created.name), created.verified
             result = _describe(address, verified) | {"archive_bytes": created.size}
             summary = f"Wrote and verified {address} ({format_size(created.size)}). It holds secrets: keep it private."
     _report(result, [summary], as_json=as_json)
+    if scheduled:
+        keep = loaded.backup.keep if loaded.backup else DEFAULT_KEEP
+        if problem := delete_expired(storage, created.name, keep):
+            fail(f"fivenines backup: {without_secrets(problem)}", FINDING)
     if verified.findings:
         raise typer.Exit(FINDING)
 
@@ -110,7 +123,10 @@ def restore(
     lines += _people_brought_back(restored)
     given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
     options = "".join(f" {name} {value}" for name, value in given.items() if value)
-    lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
+    if layout.run_by_up:
+        lines.append(f"Make sure that the original is stopped, then run: fivenines up{options}")
+    else:
+        lines.append("Make sure that the original is stopped, then start this machine's components.")
     result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": restored.set_aside}
     result["notes"] = notes
     result["users"] = [{"name": user, "role": role} for user, role in restored.roles_by_user.items()]
@@ -124,25 +140,25 @@ def _restore(
     """Restore the missing configuration files first, because they say where the state belongs."""
     manifest = verified.manifest
     main = path or default_file() or DEFAULT_FILES[0]
-    plan = plan_config(manifest, unpacked, main)
+    files = ConfigRestore(manifest, unpacked, main)
     try:
-        write_files(plan.missing)
+        files.create_missing()
         purpose = Purpose((), lambda _: saved_variables(unpacked / STATE))
         config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
-    except ConfigError as error:
-        write_files(plan.differing)
-        lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
-        raise BackupError("\n".join([*lines, *plan.notes])) from error
-    layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
-    try:
+        layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
         with stopped(layout):
             restored = restore_state(unpacked, layout, force=force)
-    except BackupError:
-        for created in plan.missing:
-            created.unlink()
+    except ConfigError as error:
+        lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
+        lines += [f"{created} was created from the backup" for created in files.created]
+        lines += files.save_unused(_restore_scratch_parent(path, state_dir))
+        raise BackupError("\n".join(lines)) from error
+    except PartlyRestored:
+        raise  # the created files stay with the state that they describe
+    except (BackupError, OSError):
+        files.remove_created()
         raise
-    write_files(plan.differing)
-    return layout, restored, [*plan.notes, *_missing_here(config)]
+    return layout, restored, [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]
 
 
 def _people_brought_back(restored: Restored) -> Iterator[str]:
