@@ -1,4 +1,4 @@
-"""Take one scheduled backup and delete the expired ones, as a low-priority child process of ``up`` (shell).
+"""Take one scheduled backup and delete the expired ones, as a low-priority child process (shell).
 
 It reads its arguments pickled from standard input, and prints an :class:`~fivenines.backup.schedule.Outcome`.
 """
@@ -12,8 +12,9 @@ import msgspec
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import ConfigFiles, Layout
 from fivenines.backup.manifest import BackupError
+from fivenines.backup.naming import expired
 from fivenines.backup.schedule import Outcome
-from fivenines.backup.storage import UnconfirmedBackup, delete_expired, open_storage
+from fivenines.backup.storage import UnconfirmedBackup, open_storage
 from fivenines.config.backup import BackupConfig
 
 
@@ -27,8 +28,11 @@ def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: 
     except (BackupError, OSError, ValueError) as error:
         return Outcome(problem=f"no backup to {settings.to}: {error}")
     address = storage.address(created.name)
-    if problem := delete_expired(storage, created.name, settings.keep):
-        return Outcome(address, problem)
+    try:
+        for name in expired(storage.names(), created.name, settings.keep):
+            storage.delete(name)
+    except OSError as error:
+        return Outcome(address, f"{address} was written, but old backups cannot be deleted: {error}")
     if findings := created.verified.findings:
         return Outcome(address, f"{address} was written, but run `fivenines ledger verify`: {findings[0]}")
     return Outcome(address, left_out=tuple(created.verified.manifest.left_out))

@@ -55,9 +55,9 @@ def is_due(settings: BackupConfig, last: LastBackup | None, now: float) -> bool:
     return last is None or last.to != settings.to or not 0 <= now - last.at < settings.every
 
 
-async def run_job(config: Config, timeout_seconds: float = TIMEOUT_SECONDS) -> Outcome:
+async def run_job(config: Config, timeout_seconds: float = TIMEOUT_SECONDS, *, run_by_up: bool = True) -> Outcome:
     """Take a backup in a child process. Cancelling stops the process."""
-    arguments = pickle.dumps((config.backup, find_layout(config, run_by_up=True), find_config_files(config)))
+    arguments = pickle.dumps((config.backup, find_layout(config, run_by_up=run_by_up), find_config_files(config)))
     command = (sys.executable, "-P", "-m", "fivenines.backup.job")
     child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
     try:

@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 from fivenines.backup.archive import CHUNK_BYTES, looks_like_backup
 from fivenines.backup.manifest import BackupError
-from fivenines.backup.naming import expired, newest_of_each_ledger
+from fivenines.backup.naming import newest_of_each_ledger
 from fivenines.backup.scratch import require_space
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, sync_folder
@@ -160,13 +160,3 @@ def find_newest(storage: Storage) -> str:
         lines = [f"  {storage.address(name)}" for name in candidates]
         raise BackupError("\n".join(["there are backups of several ledgers; name one. The newest of each:", *lines]))
     return candidates[0]
-
-
-def delete_expired(storage: Storage, newest: str, keep: int) -> str | None:
-    """Delete the scheduled backups beyond ``keep``, now that ``newest`` is stored. Return the problem, if any."""
-    try:
-        for name in expired(storage.names(), newest, keep):
-            storage.delete(name)
-    except OSError as error:
-        return f"{storage.address(newest)} was written, but old backups cannot be deleted: {error}"
-    return None

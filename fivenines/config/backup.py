@@ -11,7 +11,6 @@ from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.settings import Holds, Public, Url
 
 MIN_INTERVAL_SECONDS = 60.0
-DEFAULT_KEEP = 14
 _BUCKET_URL = re.compile(r"s3://[^/@?:\s]+(/[^?]*)?")
 
 
@@ -38,9 +37,7 @@ class BackupConfig(BaseModel):
     every: Annotated[float, BeforeValidator(_parse_interval, json_schema_input_type=str | float), Holds.PUBLIC] = Field(
         86400.0, description="The time from one backup to the next, such as 24h."
     )
-    keep: int = Field(
-        DEFAULT_KEEP, ge=1, description="The number of scheduled backups to keep. Older ones are deleted."
-    )
+    keep: int = Field(14, ge=1, description="The number of scheduled backups to keep. Older ones are deleted.")
     endpoint_url: Url | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
     region: Public | None = Field(None, description="The region of the bucket. If omitted, it is looked up.")
 

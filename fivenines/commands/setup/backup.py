@@ -17,13 +17,13 @@ from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchiv
 from fivenines.backup.restore import PartlyRestored, Restored, restore_state, stopped
 from fivenines.backup.restore_config import ConfigRestore
 from fivenines.backup.scratch import format_size, scratch_folder
-from fivenines.backup.storage import Storage, delete_expired, find_newest, open_storage, split_location
+from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
 from fivenines.backup.verify import Verified, unpack_and_verify
 from fivenines.commands.shared.options import ConfigOption, StateDirOption, load_config_or_exit, print_warnings
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, default_file, load
-from fivenines.config.backup import DEFAULT_KEEP, BackupConfig, checked_location
+from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
 from fivenines.embedded.config_files import destination_problems
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings, saved_variables
@@ -47,9 +47,6 @@ BucketRegionOption = Annotated[str | None, typer.Option("--region", help="The bu
 def backup(
     file: FileArgument = None,
     verify: Annotated[bool, typer.Option("--verify", help="Only check an existing backup.")] = False,
-    scheduled: Annotated[
-        bool, typer.Option("--scheduled", help="For a timer: then delete old scheduled backups, down to backup.keep.")
-    ] = False,
     endpoint_url: EndpointOption = None,
     region: BucketRegionOption = None,
     config: ConfigOption = None,
@@ -58,15 +55,13 @@ def backup(
 ) -> None:
     """Save the state and the configuration in one verified archive, also while fivenines runs.
 
-    The archive holds secrets. In a folder it gets a generated name. Exit status 1 if the ledger has faults, if
-    --scheduled cannot delete old backups, or if --verify finds the archive damaged.
+    The archive holds secrets. In a folder it gets a generated name. Exit status 1 if the ledger has faults, or if
+    --verify finds the archive damaged.
 
     Example: fivenines backup /var/backups/fivenines.tar.gz
 
     Example: fivenines backup --verify s3://backups/fivenines/
     """
-    if verify and scheduled:
-        fail("fivenines backup: use either --verify or --scheduled")
     with _explaining_errors("backup"):
         if verify:
             storage, name = _open(file, _configured_schedule(config), endpoint_url, region)
@@ -74,22 +69,14 @@ def backup(
                 result = _describe(address, verified)
             summary = f"{address} is intact: {_contents(verified)}."
         else:
-            loaded = load_config_or_exit(config, state_dir, _FOR_SCHEDULE if scheduled or not file else FOR_COMMANDS)
+            loaded = load_config_or_exit(config, state_dir, FOR_COMMANDS if file else _FOR_SCHEDULE)
             storage, name = _open(file, loaded.backup, endpoint_url, region)
-            if scheduled and name:
-                raise BackupError(f"--scheduled names the backups itself; name a folder, such as {file}/")
             layout = find_layout(loaded, run_by_up=state_dir is not None or (loaded.state_dir / RESOLVED).exists())
-            created = create_backup(
-                layout, find_config_files(loaded), storage, name, scheduled=scheduled, steps=progress_bar
-            )
+            created = create_backup(layout, find_config_files(loaded), storage, name, steps=progress_bar)
             address, verified = storage.address(created.name), created.verified
             result = _describe(address, verified) | {"archive_bytes": created.size}
             summary = f"Wrote and verified {address} ({format_size(created.size)}). It holds secrets: keep it private."
     _report(result, [summary], as_json=as_json)
-    if scheduled:
-        keep = loaded.backup.keep if loaded.backup else DEFAULT_KEEP
-        if problem := delete_expired(storage, created.name, keep):
-            fail(f"fivenines backup: {without_secrets(problem)}", FINDING)
     if verified.findings:
         raise typer.Exit(FINDING)
 
