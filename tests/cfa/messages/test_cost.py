@@ -1,9 +1,13 @@
 """A page gives its cost in time, for the reader's own services."""
 
+import pytest
+
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
 from cfa.messages.narrowing import narrowed
+from fivenines_core.model.formatting import duration
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.services.board_support import rows
 from tests.cfa.world import ZONES
 
 
@@ -43,3 +47,36 @@ def test_an_incident_that_stays_open_says_that_the_service_has_recovered() -> No
         story.run(40)
     assert " s ago; watching." in text_of(story)
     assert "Cost so far: down 20 s;" in text_of(story)
+
+
+@pytest.mark.parametrize("every", [1, 10, 60])
+@pytest.mark.parametrize("seconds_down_after_start", [0, 33, 180])
+def test_every_cost_around_a_pause_of_fivenines_is_the_services_downtime(every, seconds_down_after_start) -> None:
+    story = Story({"shop": {"every": f"{every}s"}})
+
+    def downtime() -> float:
+        return rows(story.evaluator)["shop"]["downtime_seconds"]
+
+    def check_cost(sent) -> None:
+        if sent.incident.id == story.sent[0].incident.id:  # the pause may have a ticket of its own
+            seconds = (downtime(), downtime() - 0.5)  # a message does not round the running second up
+            assert any(f": down {duration(each)}; 30 days allow" in story.text(sent) for each in seconds)
+
+    def run(seconds: int, *failing: str) -> None:
+        for _ in range(seconds):
+            count = len(story.to())
+            story.run(1, down(*failing))
+            for sent in story.to()[count:]:
+                check_cost(sent)
+
+    run(60)
+    run(180, "shop")
+    story.second += 420
+    story.restart()
+    run(seconds_down_after_start, "shop")
+    story.act("acknowledge", story.sent[0].incident.id)
+    check_cost(story.to()[-1])
+    run(300)
+
+    assert any(story.text(sent).startswith("RESOLVED shop") for sent in story.to())
+    assert downtime() == pytest.approx(180 + seconds_down_after_start, abs=every)
