@@ -8,7 +8,17 @@ from pathlib import Path
 from collector.ledger.file import database_path
 from fivenines.backup.archive import describe_files, pack
 from fivenines.backup.layout import ENGINE_DATABASE, ConfigFiles, Layout
-from fivenines.backup.manifest import COLLECTOR, CONFIG, ENGINE, GATEWAY, STATE, BackupError, InvalidArchive, Manifest
+from fivenines.backup.manifest import (
+    COLLECTOR,
+    CONFIG,
+    ENGINE,
+    GATEWAY,
+    MAIN_CONTENTS,
+    STATE,
+    BackupError,
+    InvalidArchive,
+    Manifest,
+)
 from fivenines.backup.naming import backup_name
 from fivenines.backup.scratch import require_space, scratch_folder
 from fivenines.backup.snapshot import copy_config, copy_state, state_size
@@ -75,6 +85,9 @@ def _copy(layout: Layout, config_files: ConfigFiles, copy: Path, steps: Steps) -
         copy_state(layout, copy, progress)
         outside, left_out = copy_config(config_files, layout, copy)
         files = describe_files(copy)
+    for section, contents in MAIN_CONTENTS.items():
+        if not any(file.path.startswith(f"{section}/") for file in files):
+            left_out.append(f"{contents}, which {layout.folders[section]} does not hold; back that up where it runs")
     if layout.remote_history:
         left_out.append(f"the history in {layout.remote_history}, which stays there")
     if (layout.state_dir / "cluster").exists():

@@ -10,6 +10,8 @@ STATE, SECRETS, GATEWAY, CANARY = "state", "secrets", "gateway", "canary"
 ENGINE, COLLECTOR, HISTORY = "engine", "collector", "history"
 SECTIONS = (CONFIG, OUTSIDE_CONFIG, STATE, SECRETS, GATEWAY, CANARY, ENGINE, COLLECTOR, HISTORY)
 """The top-level folders of an archive."""
+MAIN_CONTENTS = {COLLECTOR: "the collector's ledger", ENGINE: "the alarm engine's state (incidents, uptime and users)"}
+"""What a whole backup has. A separate component may see only one of them."""
 
 
 class BackupError(Exception):

@@ -14,7 +14,7 @@ from pathlib import Path
 from cfa.state.database import StateStore
 from collector.gateway.folder import GatewayFolder
 from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
-from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, STATE, BackupError
+from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, MAIN_CONTENTS, STATE, BackupError
 from fivenines.backup.naming import timestamp
 from fivenines.backup.scratch import require_space
 from fivenines_core.io.durable_files import make_folder, sync_folder
@@ -77,7 +77,12 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
 
     set_aside = _set_aside(existing, layout.state_dir) if existing else None
     _move_in(unpacked, arrivals, set_aside)
-    notes = []
+    notes = [
+        f"{contents} was set aside, and this backup has none; to keep it, move the contents of "
+        f"{_place_aside(set_aside, section)} back to {layout.folders[section]}"
+        for section, contents in MAIN_CONTENTS.items()
+        if set_aside and section in existing and section not in arrivals
+    ]
     try:
         _finish(layout)
     except OSError as error:
@@ -122,17 +127,21 @@ def _outermost(folders: Collection[Path]) -> list[Path]:
 
 def _set_aside(existing: dict[str, list[Path]], state_dir: Path) -> Path:
     target = Path(tempfile.mkdtemp(prefix=f"{SET_ASIDE_PREFIX}{timestamp(time.time())}-", dir=state_dir))
-    names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}  # as in a state folder, so that it works as one
     with _if_cut_short(
         f"Nothing was restored, but a part of the present state may have been moved to {target}. "
         "Move it back, or restore again with --force, before you start fivenines."
     ):
         for section, entries in existing.items():
-            folder = target / names.get(section, section)
+            folder = _place_aside(target, section)
             folder.mkdir(parents=True, exist_ok=True)
             for entry in entries:
                 shutil.move(entry, folder / entry.name)
     return target
+
+
+def _place_aside(set_aside: Path, section: str) -> Path:
+    names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}  # as in a state folder, so that it works as one
+    return set_aside / names.get(section, section)
 
 
 def _move_in(unpacked: Path, arrivals: dict[str, Path], set_aside: Path | None) -> None:

@@ -201,3 +201,14 @@ def test_backup_refuses_to_do_harm(fivenines, original, empty, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(total=10**10, free=500 * 10**6))
     assert "500.0 MB free" in fivenines(original, "backup", "b.tar", status=2).stderr
     assert not (original / "b.tar").exists()
+
+
+def test_a_backup_without_the_engines_state_does_not_pass_for_a_whole_one(fivenines, original, tmp_path):
+    engine, archive = original / ".fivenines/cfa", tmp_path / "collector.tar"
+    engine.rename(tmp_path / "elsewhere")
+    for options in ([], ["--verify"]):
+        assert "not in the backup: the alarm engine's state" in fivenines(original, "backup", archive, *options).stderr
+    (tmp_path / "elsewhere").rename(engine)
+    said = fivenines(original, "restore", archive, "--force").stderr
+    (former,) = engine.parent.glob("before-restore-*/cfa")
+    assert f"{former} back to {engine}" in said
