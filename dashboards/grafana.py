@@ -75,13 +75,22 @@ class GrafanaClient(Protocol):
     dashboard: DashboardApi
 
 
-def push(config: GrafanaConfig, client: GrafanaClient | None = None) -> list[str]:
-    """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`."""
+def push(
+    config: GrafanaConfig, client: GrafanaClient | None = None, on_pushed: Callable[[str], None] = lambda _: None
+) -> list[str]:
+    """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`.
+
+    ``on_pushed`` gets each line at once, since a later dashboard may fail.
+    """
     try:
         client = client or connect(config)
         with system_trust():
             folder = _folder_uid(client, config.folder)
-            return [_upsert(client, config, folder, board) for board in BOARDS.values()]
+            lines = []
+            for board in BOARDS.values():
+                lines.append(_upsert(client, config, folder, board))
+                on_pushed(lines[-1])
+            return lines
     except GrafanaUnauthorizedError as error:
         raise GrafanaRefused(f"{config.url} does not accept the token; is grafana.token_file current?") from error
     except GrafanaClientError as error:

@@ -86,7 +86,12 @@ class TableMaker:
         """Create the table and wait until it is active. Return (is new, ARN). Raises :class:`TableFailed`."""
         async with self._with_key():
             is_new = await self._create()
-            return is_new, await self._wait_until_active(monotonic() + seconds)
+            try:
+                return is_new, await self._wait_until_active(monotonic() + seconds)
+            except TableFailed as error:
+                if is_new:
+                    raise TableFailed(f"created, but not known to be active: {error}") from error
+                raise
 
     async def verify(self) -> None:
         """Check the table once. Raises :class:`TableFailed` if it is missing, inactive, unreachable or wrongly keyed."""

@@ -47,6 +47,16 @@ class EngineUnreachable(Exception):
     """The alarm engine cannot be reached or used; the message gives its address and a suggested fix."""
 
 
+class ReplyLost(EngineUnreachable):
+    """A change was sent but not confirmed, so the alarm engine may have made it."""
+
+    def __init__(self, url: str, cause: Exception) -> None:
+        super().__init__(
+            f"The request was sent to {url}, but the alarm engine did not confirm it ({cause}). "
+            "It may have been carried out: check before you repeat it."
+        )
+
+
 class RequestRejected(Exception):
     """The alarm engine rejected a request; the message is its reason."""
 
@@ -290,13 +300,24 @@ class AlarmEngineClient:
                 raise EngineUnreachable(
                     f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
                 ) from error
+            if method != "GET" and error.code in (502, 504):  # from a proxy, which may have passed the request on
+                raise ReplyLost(self._base_url, error) from error
             raise RequestRejected(_rejection_reason(error)) from error
         except (http.client.HTTPException, OSError, ValueError) as error:
+            if method != "GET" and _is_after_sending(error):
+                raise ReplyLost(self._base_url, error) from error
             reason = getattr(error, "reason", error)
             raise EngineUnreachable(
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). "
                 "Start `fivenines up` (or `fivenines cfa run`), or pass --cfa."
             ) from error
+
+
+def _is_after_sending(error: Exception) -> bool:
+    """Return True for an error in the reply. urllib wraps those of connecting and sending in a ``URLError``."""
+    if isinstance(error, urllib.error.URLError | http.client.InvalidURL):
+        return False
+    return isinstance(error, OSError | http.client.HTTPException | json.JSONDecodeError)
 
 
 def _opener(tls: ssl.SSLContext | None) -> urllib.request.OpenerDirector:

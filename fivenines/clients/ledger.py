@@ -71,7 +71,10 @@ class LedgerClient:
                 f"Cannot reach the collector at {self.url}. Start `fivenines collector run`."
             ) from error
         except (aiohttp.ClientError, OSError) as error:
-            raise LedgerRequestFailed(f"{self.url}: {str(error) or 'no answer'}") from error
+            message = f"{self.url}: {str(error) or 'no answer'}"
+            if method != "GET" and isinstance(error, aiohttp.ClientError | TimeoutError):
+                message += ". The collector may have recorded it all the same; see fivenines ledger exclude --list"
+            raise LedgerRequestFailed(message) from error
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

@@ -7,6 +7,7 @@ import typer
 
 from dashboards.prometheus import PROMETHEUS_URL
 from fivenines.commands.shared.options import FINDING, ConfigOption, fail, load_config_or_exit, load_effective_config
+from fivenines.commands.shared.writing import writing_to
 from fivenines.config.origin import Purpose
 
 app = typer.Typer(
@@ -35,12 +36,12 @@ def build(
     if not prometheus.startswith(("http://", "https://")) or "@" in prometheus:
         fail(f"--prometheus: write an address without a login, such as {PROMETHEUS_URL}")
     out = out.expanduser()
-    try:
+    needs_provisioning = out.resolve() != GENERATED.resolve()
+    settings = load_effective_config(config) if needs_provisioning else None
+    with writing_to("dashboards build", out, "provisioning"):
         paths = build_boards(out)
-        if out.resolve() != GENERATED.resolve():
-            paths += write_provisioning(load_effective_config(config), out, prometheus)
-    except OSError as error:
-        fail(f"fivenines dashboards build: {out} cannot be written ({error.strerror}): name another folder with --out")
+        if settings is not None:
+            paths += write_provisioning(settings, out, prometheus)
     for path in paths:
         typer.echo(path)
 
@@ -71,7 +72,6 @@ def push(config: ConfigOption = None) -> None:
     from dashboards.grafana import push as push_boards  # noqa: PLC0415
 
     try:
-        for line in push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana):
-            typer.echo(line)
+        push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana, on_pushed=typer.echo)
     except GrafanaError as error:
         fail(f"fivenines dashboards push: {error}")

@@ -5,7 +5,8 @@ from typing import Annotated
 
 import typer
 
-from fivenines.commands.shared.options import FINDING, fail
+from fivenines.commands.shared.options import FINDING
+from fivenines.commands.shared.writing import writing_to
 
 app = typer.Typer(
     help="Generate and check Prometheus recording and alert rules.\n\nExample: fivenines rules build --out rules",
@@ -26,10 +27,9 @@ def build(out: OutOption = RULES) -> None:
     """
     from dashboards.rules.build import build as build_rules  # noqa: PLC0415
 
-    try:
-        paths = build_rules(out.expanduser())
-    except OSError as error:
-        fail(f"fivenines rules build: {out} cannot be written ({error.strerror}): name another folder with --out")
+    out = out.expanduser()
+    with writing_to("rules build", out):
+        paths = build_rules(out)
     for path in paths:
         typer.echo(path)
 

@@ -34,6 +34,7 @@ def page(
     client = operator_client(config, cfa)
     with exit_on_error("drill page"):
         drill_id = client.begin_fire_drill(operator_name(by))["id"] if now else None
+    with exit_on_error("drill page: the test page was started, but its result is unknown" if now else "drill page"):
         response = client.fire_drills() if drill_id is None else _wait_for_result(client, drill_id)
     drills = response["drills"] if drill_id is None else response["drills"][:1]
     if as_json:

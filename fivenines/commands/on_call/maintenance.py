@@ -14,13 +14,14 @@ from zoneinfo import ZoneInfo
 import typer
 
 from cfa.incidents.recurrence import Repeat
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.clients.alarm_engine import EngineUnreachable, ReplyLost, RequestRejected
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import format_recurrence
 from fivenines.commands.on_call.publishing import print_readers
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.name_checks import AnywayOption, check_scope
 from fivenines.commands.shared.options import (
+    FINDING,
     ConfigOption,
     JsonOption,
     RegionOption,
@@ -98,6 +99,12 @@ def add(
         if exclude and not repeat and _fits_ledger(target):
             request["exclusion"] = _exclude_window(config, request, target)
         created = client.mute("maintenance", request)
+    except ReplyLost as error:
+        lines = [f"fivenines maintenance add: {error}"]
+        if (exclusion := request.get("exclusion")) is not None:  # kept, since the window may exist and refer to it
+            lines.append(f"The ledger has recorded exclusion {exclusion}.")
+            lines.append(f"If fivenines maintenance list lacks the window, run: {_undo_command(exclusion)}")
+        fail("\n".join(lines))
     except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
         if request.get("exclusion") is not None:
             _undo_exclusion(config, request["exclusion"], request["by"])
@@ -146,13 +153,21 @@ def expire(
 ) -> None:
     """End a maintenance window now. If it was excluded from the SLA, the exclusion ends too.
 
+    Exit status 1 if the window has ended, but its exclusion could not be shortened.
+
     Example: fivenines maintenance expire m-1f2e3d4c
     """
-    with exit_on_error("maintenance expire", CollectorUnreachable, LedgerRequestFailed):
-        ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
-        if ended["exclusion"] is not None:
-            _shorten_exclusion(config, ended, operator_name(by))
+    with exit_on_error("maintenance expire"):
+        try:
+            ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
+        except ReplyLost as error:
+            fail(
+                f"fivenines maintenance expire: {error}\n"
+                "If the window has an exclusion, that was not shortened; see fivenines ledger exclude --list"
+            )
     print_ended(name, ended, as_json=as_json)
+    if ended["exclusion"] is not None:
+        _shorten_exclusion(config, ended, operator_name(by))
 
 
 def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[str, str]) -> int:
@@ -185,17 +200,27 @@ def _undo_exclusion(config: Path | None, exclusion_id: int, by: str) -> None:
     try:
         _post_exclusion(config, by, "the maintenance was not announced after all", undoes=exclusion_id)
     except (CollectorUnreachable, LedgerRequestFailed) as error:
-        typer.echo(
-            f"exclusion {exclusion_id} is still there: fivenines ledger exclude --undo {exclusion_id} ({error})",
-            err=True,
-        )
+        typer.echo(f"exclusion {exclusion_id} is still there: {_undo_command(exclusion_id)} ({error})", err=True)
+
+
+def _undo_command(exclusion_id: int) -> str:
+    return f"fivenines ledger exclude --undo {exclusion_id} --reason 'no maintenance'"
 
 
 def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> None:
     """Replace the exclusion of a window that was ended early with one that stops when the window really ended."""
-    _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
-    if ended["expired_at"] > ended["starts_at"]:
-        reason = ended["comment"] or "maintenance"
-        _post_exclusion(
-            config, by, reason, start=ended["starts_at"], end=ended["expired_at"], where=_ledger_filter(ended["scope"])
-        )
+    exclusion = ended["exclusion"]
+    try:
+        _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=exclusion)
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
+        remedy = f"To remove the whole exclusion: {_undo_command(exclusion)}"
+        fail(f"Its exclusion {exclusion} in the ledger could not be shortened: {error}\n{remedy}", FINDING)
+    start, end = ended["starts_at"], ended["expired_at"]
+    if end <= start:
+        return
+    reason = ended["comment"] or "maintenance"
+    try:
+        _post_exclusion(config, by, reason, start=start, end=end, where=_ledger_filter(ended["scope"]))
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
+        passed = format_time_range(start, end)
+        fail(f"Its exclusion {exclusion} was removed, but {passed} could not be excluded again: {error}", FINDING)

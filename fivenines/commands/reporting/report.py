@@ -16,6 +16,7 @@ from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
 from fivenines.config.status_pages import name_problem
 from fivenines_core.model.listening import listener_url
@@ -185,11 +186,8 @@ def _write_files(content: Report, key: str, formats: list[str], out: Path) -> No
     from cfa.reports.jobs import save_files  # noqa: PLC0415
     from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
 
-    try:
-        with spinner(f"Writing {', '.join(formats)}"):
-            names = save_files(content, key, formats, out.expanduser())
-    except OSError as error:
-        fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
+    with writing_to("report", out.expanduser()), spinner(f"Writing {', '.join(formats)}"):
+        names = save_files(content, key, formats, out.expanduser())
     typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
     typer.echo(one_line_summary(content), err=True)
     for name in names:

@@ -12,6 +12,7 @@ from fivenines.commands.running.up import up
 from fivenines.commands.running.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
 from fivenines.commands.shared.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.writing import rewrite
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
 from fivenines.config.durations import parse_seconds
@@ -248,9 +249,7 @@ def _update_config_file(
     if result == text:
         return
     try:
-        if is_private and not path.exists():
-            path.touch(mode=0o600)
-        path.write_bytes(result.encode())
+        rewrite(path, result, 0o600 if is_private else 0o666)
     except OSError as error:
         fail(f"{path}: {error.strerror}. Name another file with --config")
     changed = [f"{key} of {name}" for name, values in settings.items() if name not in services for key in values]

@@ -10,6 +10,7 @@ import typer
 
 from fivenines.commands.setup.importing_files import SecretFiles, SourceFiles
 from fivenines.commands.shared.options import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.writing import rewrite
 from fivenines.config import ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
@@ -129,9 +130,12 @@ def _extended(path: Path, text: str, additions: Settings) -> str:
 def _write(path: Path, text: str, secrets: SecretFiles, secret_files: list[str]) -> None:
     try:
         secrets.write(secret_files)
-        path.write_bytes(text.encode())
+        rewrite(path, text)
     except OSError as error:
-        fail(f"{error.filename or path}: {error.strerror}. Name another file with --config")
+        lines = [f"{error.filename or path}: {error.strerror}. Name another file with --config"]
+        if written := list(filter(os.path.exists, secret_files)):
+            lines.append(f"No check was imported, but secrets went to {', '.join(written)}.")
+        fail("\n".join(lines))
 
 
 def _print_report(findings: Findings, outcome: dict[str, Any], *, dry_run: bool) -> None:

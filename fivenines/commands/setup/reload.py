@@ -32,7 +32,8 @@ def reload(
     """Apply a changed configuration file without a restart.
 
     Reloads the fivenines processes on this machine and waits for the result. Exit status 1 if they reject the file;
-    they then keep the old settings. Exit status 2 if no process is running.
+    they then keep the old settings. It is also 1 if one does not confirm the reload. Exit status 2
+    if no process is running.
 
     With other locations, it waits up to five seconds more, and says which of them have applied the change.
 
@@ -40,36 +41,48 @@ def reload(
     """
     folder = state_dir or _find_state_dir(config)
     try:
-        outcomes = _reload_all(find_reload_sockets(folder, pid), str(config.resolve()) if config else None)
+        outcomes, unconfirmed = _reload_all(find_reload_sockets(folder, pid), str(config.resolve()) if config else None)
     except PermissionError:
         fail(f"No permission for {folder}. Run this as the user that runs fivenines.")
     except OSError as error:
-        fail(f"fivenines config reload: {error}")
-    if not outcomes:
+        fail(f"fivenines config reload: {error}. Nothing was reloaded.")
+    if not outcomes and not unconfirmed:
         load_config_or_exit(config)  # an error in the file may be why we searched the wrong folder
         fail(
             f"No fivenines is running with this file and with its state in {folder}. Start it, or pass its --config or --state-dir. "
             "state_dir cannot change while running."
         )
-    rejected = any(outcome.problems for outcome in outcomes)
+    failed = bool(unconfirmed) or any(outcome.problems for outcome in outcomes)
     for outcome in () if as_json else outcomes:
         typer.echo(str(outcome), err=bool(outcome.problems))
-    rollout = None if rejected else wait_for_rollout(config, state_dir, {outcome.process for outcome in outcomes})
+    for line in unconfirmed:
+        typer.echo(line, err=True)
+    rollout = None if failed else wait_for_rollout(config, state_dir, {outcome.process for outcome in outcomes})
     if as_json:
         canaries = {"canaries": msgspec.to_builtins(rollout)} if rollout else {}
-        print_json({"reloaded": not rejected, "processes": msgspec.to_builtins(outcomes), **canaries})
+        print_json({"reloaded": not failed, "processes": msgspec.to_builtins(outcomes), **canaries})
     elif rollout:
         typer.echo(str(rollout))
-    if rejected:
+    if failed:
         raise typer.Exit(FINDING)
 
 
-def _reload_all(paths: list[Path], file: str | None) -> list[ReloadOutcome]:
-    """Have every process validate the file, then apply it only if all of them accept it."""
+def _reload_all(paths: list[Path], file: str | None) -> tuple[list[ReloadOutcome], list[str]]:
+    """Have every process validate the file, then apply it only if all of them accept it.
+
+    Return the outcomes, and a line on each process that gave none. An ``OSError`` means that nothing was applied.
+    """
     checked = [send_reload_request(path, ReloadRequest(apply=False, file=file)) for path in paths]
     if rejections := [outcome for outcome in checked if outcome and outcome.problems]:
-        return rejections
-    return [outcome for path in paths if (outcome := send_reload_request(path, ReloadRequest(file=file)))]
+        return rejections, []
+    outcomes, unconfirmed = [], []
+    for path in paths:
+        try:
+            if outcome := send_reload_request(path, ReloadRequest(file=file)):
+                outcomes.append(outcome)
+        except OSError as error:  # the others must not be left on different settings
+            unconfirmed.append(f"{path.stem}: it is unknown whether it has reloaded ({error}).")
+    return outcomes, unconfirmed
 
 
 def _find_state_dir(path: Path | None) -> Path:

@@ -5,6 +5,7 @@ writes the items in batches, and then lowers the limits to their original values
 """
 
 import asyncio
+import contextlib
 import hashlib
 import itertools
 import json
@@ -39,6 +40,15 @@ _RETRYABLE_ERRORS = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimi
 
 class RestoreFailed(Exception):
     """The store rejected a request or did not complete it; the message names what failed."""
+
+
+@contextlib.contextmanager
+def _if_it_fails(outcome: str) -> Iterator[None]:
+    """Add to a failure's message what it leaves behind."""
+    try:
+        yield
+    except RestoreFailed as error:
+        raise RestoreFailed(f"{error}\n{outcome}") from error
 
 
 def parse_restore_time(text: str) -> float | None:
@@ -100,7 +110,8 @@ class StoreWriter:
         if table.billing_mode == "PROVISIONED":
             request |= _throughput(table)
         await self.call("CreateTable", request)
-        await self._wait_until_active(name)
+        with _if_it_fails(f"{name} was created, but is empty. Delete it, or restore under another name."):
+            await self._wait_until_active(name)
 
     async def lower_limits(self, raised_table: Table, table: Table, name: str) -> None:
         """Reset the write limits of the table ``name``, which was created with raised limits, to those of ``table``."""
@@ -189,13 +200,15 @@ async def write_table(
         initial_table = replace(table, indexes=tuple(i for i in table.indexes if i not in deferred_indexes))
         raised_table = _with_raised_limits(initial_table, items)
         await writer.create(raised_table, name)
-        try:
-            written = await writer.write(name, items, progress)
-        except BaseExceptionGroup as group:
-            raise next(iter(_flatten_errors(group))) from group
-        await writer.lower_limits(raised_table, initial_table, name)
-        for index in deferred_indexes:
-            await writer.add_index(table, name, index)
+        with _if_it_fails(f"{name} was created, but lacks items. Delete it, or restore under another name."):
+            try:
+                written = await writer.write(name, items, progress)
+            except BaseExceptionGroup as group:
+                raise next(iter(_flatten_errors(group))) from group
+        with _if_it_fails(f"{name} has all {written} items, but may still have raised write limits or lack an index."):
+            await writer.lower_limits(raised_table, initial_table, name)
+            for index in deferred_indexes:
+                await writer.add_index(table, name, index)
         return written
 
 

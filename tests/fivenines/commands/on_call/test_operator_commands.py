@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import shlex
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ from cfa import process as server
 from cfa.config import CfaConfig
 from collector.config import CollectorConfig
 from fivenines.cli import app
+from fivenines.clients.alarm_engine import AlarmEngineClient, ReplyLost
 from fivenines.commands.display.views import incident_text
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
@@ -253,3 +255,38 @@ def test_a_second_link_keeps_the_role_and_says_that_it_is_local(config: Path) ->
     assert "cfa.console_url" in run(config, "users", "add", "bob", "--operator")[1]
     assert [user["role"] for user in json.loads(run(config, "users", "--json")[1])] == ["operator"]
     assert [run(config, "users", "remove", "bob")[0] for _ in range(2)] == [0, 2]
+
+
+EXCLUDED_WINDOW = ("maintenance", "add", "--scope", "zone=az3", "--for", "2h", "--exclude")
+
+
+def is_in_force(config: Path, exclusion: int) -> bool:
+    listed = json.loads(run(config, "ledger", "exclude", "--list", "--json")[1])
+    return any(each["id"] == exclusion and each["in_force"] for each in listed)
+
+
+def test_a_window_that_ends_while_the_collector_is_away_says_what_is_left(config: Path, tmp_path: Path) -> None:
+    window = json.loads(run(config, *EXCLUDED_WINDOW, "--json")[1])
+    settings = yaml.safe_load(config.read_text())
+    settings["collector"]["port"] = free_port()
+    (tmp_path / "away.yaml").write_text(yaml.safe_dump(settings))
+
+    status, said = run(tmp_path / "away.yaml", "maintenance", "expire", window["id"])
+
+    assert (status, f"{window['id']} has ended" in said) == (1, True)
+    assert is_in_force(config, window["exclusion"])
+    assert run(config, *shlex.split(said.rpartition("fivenines ")[2]))[0] == 0
+    assert not is_in_force(config, window["exclusion"])
+
+
+def test_a_window_whose_confirmation_is_lost_keeps_its_exclusion(config: Path, monkeypatch) -> None:
+    mute, window = AlarmEngineClient.mute, {}
+
+    def lose_reply(*arguments):
+        window.update(mute(*arguments))
+        raise ReplyLost("http://engine", TimeoutError("timed out"))
+
+    monkeypatch.setattr(AlarmEngineClient, "mute", lose_reply)
+    assert "has recorded exclusion" in run(config, *EXCLUDED_WINDOW)[1]
+    assert is_in_force(config, window["exclusion"])
+    assert run(config, "maintenance", "expire", window["id"])[0] == 0
