@@ -25,7 +25,13 @@ SOURCE_CHANGED = "source changed"
 
 # The whole stack uses the default ports, so there can be only one. The tests of traffic share one trial.
 # The other live parts mostly wait.
-WORKERS = dict.fromkeys(SIMULATED, "auto") | {"kills": "3", "deployments": "3", "traffic": "0", "stack": "0"}
+WORKERS = dict.fromkeys(SIMULATED, "auto") | {
+    "kills": "3",
+    "deployments": "3",
+    "installations": "2",
+    "traffic": "0",
+    "stack": "0",
+}
 
 
 @dataclass(frozen=True)
@@ -72,7 +78,9 @@ def build_command(part: str, report: Path) -> list[str]:
         return []
     # With -v, the log names a failing test at once, even if the run is then stopped.
     command = [sys.executable, "-m", "pytest", "-v", "-m", f'proof(part="{part}")', f"--junit-xml={report}"]
-    command += ["-n", WORKERS[part], "--dist", "worksteal", *files]
+    # The tests in a file of installations share its containers or its cluster.
+    distribution = "loadfile" if part == "installations" else "worksteal"
+    command += ["-n", WORKERS[part], "--dist", distribution, *files]
     if part in LIVE:
         return command
     if shutil.which("chrt"):

@@ -14,7 +14,7 @@ import msgspec
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 
 RUNNING = "running.json"
-_STATE_DIR = re.compile(r"""state_dir["']?[ \t]*:[ \t]*["']?([^"'\r\n,}#]+)""")
+_STATE_DIR = re.compile(r"""(?m)^[^#\n]*?state_dir["']?[ \t]*:[ \t]*["']?([^"'\r\n,}#]+)""")
 
 
 class Running(msgspec.Struct, frozen=True):
@@ -32,14 +32,15 @@ def find_running(path: Path | None, state_dir: Path | None = None) -> Running | 
     """Return the ``up`` that was started with ``path``, by default the file here, and still runs; or None."""
     path = path or next(filter(os.path.exists, DEFAULT_FILES), None)
     # A wrong guess of the folder does no harm, because the note names its file.
-    for folder in (state_dir,) if state_dir else (_written_state_dir(path), DEFAULT_STATE_DIR):
+    for folder in (state_dir,) if state_dir else (written_state_dir(path), DEFAULT_STATE_DIR):
         running = running_in(folder)
         if running and (path is None or os.path.realpath(path) == os.path.realpath(running.config_file)):
             return running
     return None
 
 
-def _written_state_dir(path: Path | None) -> Path:
+def written_state_dir(path: Path | None) -> Path:
+    """Guess the state directory from the text of a configuration file, without its includes and variables."""
     with contextlib.suppress(OSError, RuntimeError):
         # A pipe can be read only once.
         if path and path.is_file() and (written := _STATE_DIR.search(path.read_text("utf-8", "replace"))):

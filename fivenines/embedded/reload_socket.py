@@ -7,17 +7,15 @@ owner of the folder can connect.
 import asyncio
 import contextlib
 import logging
-import os
 import socket
-import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
 
 import msgspec
 
+from fivenines.embedded.local_socket import serving_socket
+
 logger = logging.getLogger("fivenines")
-MAX_PATH_BYTES = 100
-"""The kernel's limit is 108 bytes on Linux and 104 on macOS."""
 RESPONSE_TIMEOUT_SECONDS = 180.0
 
 
@@ -70,25 +68,12 @@ async def serve_reload_socket(
             writer.write(msgspec.json.encode(await handle_request(request)) + b"\n")
             await writer.drain()
 
-    path = state_dir.absolute() / "reload" / f"{name}.{os.getpid()}.sock"  # noqa: ASYNC240 -- no I/O
-    with contextlib.ExitStack() as stack:
+    async with contextlib.AsyncExitStack() as stack:
         try:
-            server = await asyncio.start_unix_server(handle_connection, _prepare_socket_path(path, stack))
-            stack.callback(server.close)
+            await stack.enter_async_context(serving_socket(state_dir / "reload", name, handle_connection))
         except OSError as error:
             logger.warning("`fivenines config reload` cannot reach this process, SIGHUP can: %s", error)
         yield
-
-
-def _prepare_socket_path(path: Path, stack: contextlib.ExitStack) -> str:
-    """Create the socket's folder and return the path to bind; a path that is too long is linked to a short one."""
-    for folder in (path.parent.parent, path.parent):
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    path.unlink(missing_ok=True)
-    stack.callback(path.unlink, missing_ok=True)
-    if len(os.fsencode(path.resolve())) > MAX_PATH_BYTES:
-        path.symlink_to(Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="fivenines-")), "reload"))
-    return str(path.resolve())
 
 
 def find_reload_sockets(state_dir: Path, pid: int | None) -> list[Path]:

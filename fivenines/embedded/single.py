@@ -13,6 +13,7 @@ from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
+from fivenines.embedded.supervision import Supervision
 from fivenines_core.model.listening import ListenAddress
 
 
@@ -60,7 +61,9 @@ def serve(
 
     async def main() -> None:
         reloader.catch_sighup()
-        async with _SingleComponent(kind, zone, region, listen).running(reloader):
+        runner = _SingleComponent(kind, zone, region, listen)
+        supervision = Supervision(runner.name, reloader.config.state_dir)
+        async with runner.running(reloader), supervision.started():
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

@@ -20,7 +20,7 @@ from fivenines.commands.shared.options import load_config_or_exit, print_warning
 from fivenines.config.origin import EVERYTHING
 from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.sign_in import open_console_warnings
-from fivenines.embedded.systemd import SystemdNotifier
+from fivenines.embedded.supervision import Supervision
 from fivenines_core.io.optional_output import make_output_optional
 
 Running = TypeVar("Running")
@@ -66,13 +66,14 @@ async def run_in_foreground(
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(signal_number, on_signal)
     reloader.catch_sighup()
-    since, systemd = time.time(), SystemdNotifier()
+    since = time.time()
+    supervision = Supervision("up", reloader.config.state_dir)
 
     with contextlib.suppress(asyncio.CancelledError):
         async with running as instance:
             started = True
             greet(instance)
-            with systemd.ready():
+            async with supervision.started():
                 if quiet or not sys.stdout.isatty():
                     await print_incident_changes(reloader, since, stop, print_progress)
                 else:

@@ -16,6 +16,7 @@ from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from canary.joining.process import WRONG_CLOCK_SECONDS, JoinedCanary
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, first_cause, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
+from fivenines.embedded.supervision import Supervision
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.join_token import TOKEN_VARIABLES
@@ -75,10 +76,16 @@ def run_canary(folder: JoinedFolder, membership: Membership) -> None:
     keep_heap_small()
     configure_logging(default_level="WARNING")
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
+    supervision = Supervision("canary", folder.state_dir)
     canary = JoinedCanary(folder, membership, os.environ, say)
+
+    async def probe() -> None:
+        async with supervision.started():
+            await canary.run()
+
     tune_gc()
     try:
-        run(run_until_stopped(canary.run))
+        run(run_until_stopped(probe))
     except ExceptionGroup as group:
         raise first_cause(group) from None
     say("stopped; `fivenines up` resumes")

@@ -1,5 +1,6 @@
 """The command ``fivenines up``: monitor the configured services from this machine, or else run the demo (shell)."""
 
+import os
 from functools import partial
 from typing import Annotated
 
@@ -90,7 +91,8 @@ def _print_welcome(config: Config, listen: ListenAddress | None = None, *, auto_
     typer.echo("  Look      fivenines status · fivenines incidents")
     typer.echo(f"  Change    edit the file{'' if auto_reload else ', then: fivenines config reload'}")
     typer.echo(f"  Logs      {log_file(config.state_dir)}")
-    typer.echo("  Stop      Ctrl-C\n")
+    how_to_stop = "Ctrl-C" if os.isatty(0) else "stop its container or service; on a terminal, Ctrl-C"
+    typer.echo(f"  Stop      {how_to_stop}\n")
 
 
 def _location_lines(config: Config, listen: ListenAddress | None) -> list[str]:

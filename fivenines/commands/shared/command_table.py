@@ -24,6 +24,7 @@ SECTIONS = {
         "locations": "commands.setup.locations:app",
         "users": "commands.setup.users:app",
         "join": "commands.running.join:join",
+        "health": "commands.running.health:health",
         "config": "commands.setup.config:app",
         "config reload": "commands.setup.reload:reload",
         "backup": "commands.setup.backup:backup",
