@@ -92,6 +92,13 @@ WORDING = {
         "correct the file, or undo the change; `fivenines config check` lists its mistakes",
         "accepted again",
     ),
+    TroubleKind.TOKENS_UNUSABLE: Wording(
+        "folder of location tokens",
+        "fivenines cannot use the declared token of a location",
+        "A new location cannot join, and an existing one keeps its old token.",
+        "correct or delete the file in gateway.tokens_dir",
+        "usable again",
+    ),
     TroubleKind.DESTINATION_UNUSABLE: Wording(
         "destination of fivenines",
         "fivenines cannot use a destination",

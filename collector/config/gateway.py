@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from fivenines_core.model.listening import ListenAddress
-from fivenines_core.model.settings import CertificateFile, Folder, KeyFile, NeededBy, Reload, Url
+from fivenines_core.model.settings import CertificateFile, File, Folder, KeyFile, NeededBy, Reload, Url
 
 DEFAULT_PORT = 8443
 
@@ -32,6 +32,11 @@ class GatewayConfig(BaseModel):
         None,
         description="The folder for the list of locations and the generated certificate. Defaults to the folder "
         "`gateway` in state_dir.",
+    )
+    tokens_dir: Annotated[Path, File.LOCATION_TOKENS] | None = Field(
+        None,
+        description="A folder that declares locations, such as a mounted Secret. Each file is named after a location, "
+        "and holds its token. Changes apply within seconds.",
     )
     certificate_file: CertificateFile | None = Field(
         None,

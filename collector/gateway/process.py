@@ -9,6 +9,7 @@ import aiohttp
 from collector.config.gateway import GatewayConfig
 from collector.gateway.boards import AssignmentBoard, ConfirmationRelay
 from collector.gateway.certificate import Certificate
+from collector.gateway.declared import DeclaredLocations
 from collector.gateway.folder import CachedRegistry, GatewayFolder
 from collector.gateway.pair import Pair
 from collector.gateway.quiet_log import QuietLog
@@ -36,6 +37,8 @@ async def run(
     folder = GatewayFolder(config.folder(state_dir))
     AccessPolicy(Token("collector.token_file", collector.token_file)).load()
     folder.update_registry(lambda registry: registry)  # from now on, a missing file is a fault and not "no locations"
+    declared = DeclaredLocations(config.tokens_dir, folder, lambda: board.zones)
+    declared.poll()
     certificate, registry, relay = Certificate(config, folder), CachedRegistry(folder), ConfirmationRelay()
     board.honour(folder.read_grants())
     options = ListenerOptions(
@@ -64,6 +67,7 @@ async def run(
                 logger.info("gateway listens on %s, for the collector %s", config.address, collector.url)
                 group.create_task(_relay_confirmation_requests(upstream, relay))
                 group.create_task(_save_grants(board, folder))
+                group.create_task(declared.follow())
                 if pair is not None:
                     group.create_task(pair.run())
                 if ready is not None:

@@ -6,7 +6,7 @@ merge their registries in any order: of two entries with one name, the later one
 
 import hashlib
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Self
 
 import msgspec
@@ -23,6 +23,8 @@ class Entry(msgspec.Struct, frozen=True, order=True):
     changed_at: float
     secret_hash: str
     revoked: tuple[str, ...] = ()
+    is_declared: bool = False
+    """True if the secret is from a file in ``gateway.tokens_dir``, so that the location ends with that file."""
 
 
 class Registry(msgspec.Struct, frozen=True):
@@ -54,11 +56,26 @@ class Registry(msgspec.Struct, frozen=True):
         """Return a copy in which the location is removed."""
         return self._with_hash(name, "", now)
 
-    def _with_hash(self, name: str, secret_hash: str, now: float) -> Self:
+    def with_declared(self, secrets: Mapping[str, str], unreadable: Collection[str], now: float) -> Self:
+        """Return a copy whose declared locations are those of ``secrets``. The ``unreadable`` ones stay as they are."""
+        registry = self
+        for name, entry in self.locations.items():
+            if entry.is_declared and name not in secrets and name not in unreadable:
+                registry = registry.without(name, now)
+        for name, secret in secrets.items():
+            owner = registry.location_of(secret)
+            if owner == name and registry.locations[name].is_declared:
+                continue
+            if owner is not None and owner != name:  # a token belongs to one location
+                registry = registry.without(owner, now)
+            registry = registry._with_hash(name, hash_of(secret), now, is_declared=True)
+        return registry
+
+    def _with_hash(self, name: str, secret_hash: str, now: float, *, is_declared: bool = False) -> Self:
         old = self.locations.get(name, Entry(0.0, ""))
-        revoked = tuple(filter(None, (*old.revoked, old.secret_hash)))[-REVOKED_MAX:]
+        revoked = tuple(each for each in (*old.revoked, old.secret_hash) if each and each != secret_hash)
         changed_at = max(now, old.changed_at + 1)  # the old entry may come from a machine whose clock is ahead
-        return type(self)(self.locations | {name: Entry(changed_at, secret_hash, revoked)})
+        return type(self)(self.locations | {name: Entry(changed_at, secret_hash, revoked[-REVOKED_MAX:], is_declared)})
 
     def merged(self, other: "Registry") -> Self:
         """Return the union of both registries, with the later entry of each location."""

@@ -11,6 +11,7 @@ from pathlib import Path
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, SECRETS, STATE
 from fivenines.config import Config
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.secret_file import files_in
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.settings import File, Setting, walk
 
@@ -122,10 +123,19 @@ def find_config_files(config: Config) -> ConfigFiles:
     if not tree.file:
         return ConfigFiles()
     settings = list(walk(config))
-    named = {_absolute(setting.file) for setting in settings if setting.file and not _is_misplaced_url(setting.file)}
+    named = {_absolute(file) for setting in settings for file in _named_files(setting)}
     mentioned = {file for setting in settings if File.MENTIONED in setting.marks for file in _mentioned_files(setting)}
     named |= {file for file in _with_imports(mentioned) if not file.is_relative_to(_absolute(config.state_dir))}
     return ConfigFiles(_absolute(Path(tree.file)), tuple(map(_absolute, config.origin.included)), tuple(sorted(named)))
+
+
+def _named_files(setting: Setting) -> list[Path]:
+    if setting.file is None or _is_misplaced_url(setting.file):
+        return []
+    if File.LOCATION_TOKENS in setting.marks:
+        with suppress(OSError):  # the copy reports it
+            return files_in(setting.file)
+    return [setting.file]
 
 
 def _mentioned_files(setting: Setting) -> Iterator[Path]:

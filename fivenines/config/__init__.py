@@ -21,6 +21,7 @@ from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from collector.config.gateway import GatewayConfig
+from collector.gateway.declared import declared_names
 from collector.gateway.folder import GatewayFolder
 from dashboards.config import ConsoleConfig, GrafanaConfig
 from fivenines.config.backup import Backup
@@ -291,7 +292,10 @@ def _status_page_warnings(config: Config, tree: Node) -> Iterator[str]:
 
 def _location_warnings(config: Config) -> tuple[str, ...]:
     tree, inventory = config.origin.tree, config.cfa.inventory
-    locations, checks = (*config.canary.zones, *inventory.joined), check_locations(tree)
+    # The gateway registers the declared locations only when it starts.
+    joined = sorted({*inventory.joined, *declared_names(config.gateway.tokens_dir)})
+    locations = (*config.canary.zones, *joined)
+    checks = check_locations(tree)
     chosen = {name for check in config.canary.checks for name in check.locations or ()}
     withheld = config.shares(inventory).withheld(chosen.union(locations).difference(config.canary.zones))
     written_at = dict(zip((check.name for check in config.canary.checks), checks, strict=False))

@@ -6,6 +6,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from cfa.config.destinations import Destination
+from collector.gateway.declared import read_declarations
 from dashboards.config.logo import read_logo
 from fivenines_core.io.certificates import load_ca_file, load_certificate
 from fivenines_core.io.secret_file import read_secret, read_token
@@ -50,6 +51,9 @@ def check_file(setting: Setting) -> None:
             _load_with_key(setting, file)
         case File.LOGO:
             read_logo(file)
+        case File.LOCATION_TOKENS:
+            if problems := read_declarations(file, zones=()).problems:
+                raise ValueError("; ".join(problems.values()))
 
 
 def _load_with_key(setting: Setting, certificate: Path) -> None:

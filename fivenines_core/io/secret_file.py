@@ -15,7 +15,7 @@ def read_secret(file: Path) -> str:
 
     Raises ``OSError`` or ``ValueError`` if the file has never been usable.
     """
-    return _reloading_reader(_load_secret, file)()
+    return _reloading_reader(load_secret, file)()
 
 
 def read_token(file: Path) -> str:
@@ -28,7 +28,17 @@ def _reloading_reader(read: Callable[[Path], str], file: Path) -> ReloadingValue
     return ReloadingValue(partial(read, file), file)
 
 
-def _load_secret(file: Path) -> str:
+def files_in(folder: Path) -> list[Path]:
+    """Return a folder's secrets, without the hidden entries of a Kubernetes volume and the copies that editors leave."""
+    try:
+        paths = sorted(folder.iterdir())
+    except OSError as error:
+        raise type(error)(f"{folder} cannot be read: {error.strerror}; check the path and its permissions") from error
+    return [path for path in paths if not (path.name.startswith(".") or path.name.endswith("~") or path.is_dir())]
+
+
+def load_secret(file: Path) -> str:
+    """Return the secret that the file holds now. Raises ``OSError`` or ``ValueError``."""
     try:
         with file.open("rb") as opened:
             data = opened.read(MAX_BYTES + 1)
@@ -43,7 +53,7 @@ def _load_secret(file: Path) -> str:
 
 
 def _load_token(file: Path) -> str:
-    token = _load_secret(file).strip()
+    token = load_secret(file).strip()
     if not token.isprintable():
         raise ValueError(f"{file} has several lines or invisible characters; write the secret alone into it")
     return token

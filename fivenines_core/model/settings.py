@@ -71,6 +71,8 @@ class File(Mark):
     LOGO = auto()
     DATA = auto()
     """A file that is read together with the configuration."""
+    LOCATION_TOKENS = auto()
+    """The path is a folder, in which each file holds the token of a location."""
     MENTIONED = auto()
     """The setting is a text, such as a command, and those of its words that name a file count."""
     NONE = auto()
@@ -156,7 +158,7 @@ class Setting(NamedTuple):
 
     @property
     def file(self) -> Path | None:
-        """The file that it names, if it is a path and no folder."""
+        """The file, or the folder of tokens, that it names and that the user supplies."""
         return self.value if isinstance(self.value, Path) and File.NONE not in self.marks else None
 
 

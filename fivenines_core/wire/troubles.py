@@ -22,6 +22,7 @@ class TroubleKind(StrEnum):
     REPLICAS_INDISTINCT = "replicas_indistinct"
     COUNTERS_UNREADABLE = "counters_unreadable"
     RELOAD_REJECTED = "reload_rejected"
+    TOKENS_UNUSABLE = "tokens_unusable"
     DESTINATION_UNUSABLE = "destination_unusable"
     SUBSCRIBER_MAIL_FAILED = "subscriber_mail_failed"
     DATA_DAMAGED = "data_damaged"

@@ -10,6 +10,7 @@ from typing import Annotated
 import typer
 
 from collector.gateway.certificate import Certificate
+from collector.gateway.declared import declared_names
 from collector.gateway.folder import write_private
 from collector.gateway.registry import Registry, name_problem
 from fivenines.clients.running import find_running
@@ -100,7 +101,7 @@ def add(
         typer.echo("" if token_file else "\nThe token is secret, and is not shown again.", err=True)
         if settings.url is None and address.is_wildcard:
             typer.echo("If the canary knows this machine by another name or address, use that (gateway.url).", err=True)
-        if not folder.is_listening():
+        if not folder.is_listening() and token_file is None:  # scripts write token files before the centre starts
             typer.echo(f"Nothing listens for canaries yet. Start the centre: fivenines up --listen {address}", err=True)
 
 
@@ -111,6 +112,9 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
         fail(f"{name} is a location in canary.zones, whose canary reads the file itself. Choose another name.")
     if problem := name_problem(name, (*zones, *config.joined_locations)):
         fail(problem)
+    declared = _declaring_file(config, name)
+    if declared is not None and (token_file is None or token_file.resolve() != declared.resolve()):
+        fail(f"The location {name} is declared by {declared}. To change its token, replace that file.")
     token = JoinToken(secrets.token_urlsafe(SECRET_BYTES), Certificate(config.gateway, config.gateway_folder).pin)
 
     def change(registry: Registry) -> Registry:
@@ -134,6 +138,12 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
 
     config.gateway_folder.update_registry(change)
     return token
+
+
+def _declaring_file(config: Config, name: str) -> Path | None:
+    """Return the location's file in ``gateway.tokens_dir``, with which the gateway would undo a command's change."""
+    folder = config.gateway.tokens_dir
+    return folder / name if folder is not None and name in declared_names(folder) else None
 
 
 def _read_token(file: Path | None) -> JoinToken | None:
@@ -165,6 +175,8 @@ def remove(
     Example: fivenines locations remove az1
     """
     loaded = _load_centre(config, state_dir)
+    if declared := _declaring_file(loaded, name):
+        fail(f"The location {name} is declared by {declared}. To remove the location, delete that file.")
     try:
         names = loaded.gateway_folder.read_registry().names if loaded.gateway_folder.registry_file.exists() else ()
         if name not in names:

@@ -124,6 +124,7 @@ def shorthand(fill):
 
 
 def sections(fill):
+    fill.files["tokens/office"] = f"fn1.{SECRET}.{'p' * 43}"
     user = {"username": "me"} if fill.variant % 2 else {}
     nats, servers = ("token_file", "credentials_file", "nkey_file"), [f"tls://{HOST}:9"]
     return {
@@ -165,7 +166,7 @@ def sections(fill):
         "cluster": fill(
             "ClusterConfig", archive=fill("ArchiveConfig"), credentials=[fill("Credential", access_key_id="me")]
         ),
-        "gateway": fill("GatewayConfig"),
+        "gateway": fill("GatewayConfig", tokens_dir="tokens"),
         "grafana": fill("GrafanaConfig"),
         "traffic": fill("TrafficConfig"),
     }
@@ -193,8 +194,8 @@ def test_a_restored_configuration_is_complete(fivenines, original, empty, monkey
     monkeypatch.setenv("VALUE", SECRET)
     fill = Filler(variant, pem)
     (original / "fivenines.yaml").write_text(json.dumps(build(fill), indent=1))
-    (original / "files").mkdir()
     for name, content in fill.files.items():
+        (original / name).parent.mkdir(exist_ok=True)
         (original / name).write_text(content)
         (original / name).chmod(0o700)
     results = [fivenines(original, "config", "check"), fivenines(original, "backup", "../backup.tar")]

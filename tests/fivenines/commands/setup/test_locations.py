@@ -203,3 +203,24 @@ def test_canaries_that_match_the_other_machines_old_file_have_not_applied_the_ch
     assert summarize(fleet, {"az1": "old"}).applied == ["az1"]
     assert summarize(fleet, {"az1": "new"}).applied == []
     assert "reload there too" in str(summarize(fleet, {"az1": "new"}))
+
+
+def test_a_declared_location_is_changed_only_through_its_file(file):
+    Path("tokens").mkdir()
+    append(file, "gateway: {tokens_dir: tokens}\n")
+    for _ in range(2):
+        run("locations", "add", "az1", "--token-file", "tokens/az1")
+    assert "replace that file" in run("locations", "add", "az1", "--replace", status=2).output
+    assert "delete that file" in run("locations", "remove", "az1", status=2).output
+    assert location_of(Path("tokens/az1").read_text()) == "az1"
+
+
+def test_config_check_knows_declared_locations_before_the_first_start(file):
+    Path("tokens").mkdir()
+    run("locations", "add", "az1", "--state-dir", "elsewhere", "--token-file", "tokens/az1")
+    append(file, "  db: {url: 'tcp://db.example:5432', from: [az1]}\ngateway: {tokens_dir: tokens}\n")
+    assert not [warning for warning in load(file).origin.warnings if "az1" in warning]
+    Path("tokens/az1").write_text("fn1.cut")
+    result = CliRunner().invoke(app, ["config", "check"])
+    assert result.exit_code != 0
+    assert "fivenines.yaml:6: gateway.tokens_dir: tokens/az1 holds no complete token" in result.output

@@ -1,0 +1,105 @@
+"""Keep the registry equal to the locations that the files in ``gateway.tokens_dir`` declare (shell)."""
+
+import asyncio
+import time
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from collector.gateway.folder import GatewayFolder
+from collector.gateway.registry import name_problem
+from fivenines_core.io.secret_file import files_in, load_secret
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.join_token import JoinToken
+from fivenines_core.wire.troubles import TroubleKind
+
+POLL_SECONDS = 1.0
+COMPONENT = "gateway"
+
+
+@dataclass(frozen=True)
+class Declarations:
+    """The content of the folder by location: its secret, or why its file cannot be used."""
+
+    secrets: dict[str, str] = field(repr=False)
+    problems: dict[str, str]
+
+
+def read_declarations(tokens_dir: Path, zones: Collection[str]) -> Declarations:
+    """Read the folder. ``zones`` are the locations that do not join. Raises ``OSError`` if it cannot be listed."""
+    secrets: dict[str, str] = {}
+    problems: dict[str, str] = {}
+    for file in files_in(tokens_dir):
+        try:
+            secrets[file.name] = _read_secret(file, zones, secrets)
+        except (OSError, ValueError) as error:
+            problems[file.name] = str(error)
+    # A copied file must not take over the canaries of the original, so neither counts.
+    for name, secret in secrets.items():
+        if twin := next((other for other in secrets if other != name and secrets[other] == secret), None):
+            problems[name] = f"{tokens_dir / name} holds the same token as {twin}; give each location its own"
+    return Declarations({name: secret for name, secret in secrets.items() if name not in problems}, problems)
+
+
+def declared_names(tokens_dir: Path | None) -> list[str]:
+    """Return the locations that have a file, as far as this user can see."""
+    if tokens_dir is None:
+        return []
+    try:
+        return [file.name for file in files_in(tokens_dir)]
+    except OSError:
+        return []
+
+
+def _read_secret(file: Path, zones: Collection[str], others: Collection[str]) -> str:
+    if file.name in zones:
+        raise ValueError(f"{file}: {file.name} is a location of the centre itself; choose another name")
+    if problem := name_problem(file.name, (*zones, *others)):
+        raise ValueError(f"{file}: {problem}")
+    text = load_secret(file)
+    try:
+        return JoinToken.parse(text).secret
+    except ValueError:
+        remedy = f"`fivenines locations add {file.name} --token-file FILE` makes one"
+        raise ValueError(f"{file} holds no complete token; {remedy}") from None
+
+
+class DeclaredLocations:
+    """Applies the folder at the start and after each change. A mistake opens a ticket, and revokes no token."""
+
+    def __init__(self, tokens_dir: Path | None, folder: GatewayFolder, zones: Callable[[], Collection[str]]) -> None:
+        self._tokens_dir = tokens_dir
+        self._folder = folder
+        self._zones = zones
+        self._last_read: Declarations | None = None
+        self._applied: Declarations | None = None
+
+    async def follow(self) -> None:
+        """Poll the folder, if there is one, until cancelled."""
+        while self._tokens_dir is not None:
+            await asyncio.sleep(POLL_SECONDS)
+            await asyncio.to_thread(self.poll)
+
+    def poll(self) -> None:
+        """Read the folder once, and update the registry and the ticket. It blocks."""
+        try:
+            problems = self._apply(self._tokens_dir) if self._tokens_dir else []
+        except OSError as error:
+            problems = [str(error)]
+        if problems:
+            TROUBLES.report(TroubleKind.TOKENS_UNUSABLE, COMPONENT, "; ".join(problems))
+        else:
+            TROUBLES.clear(TroubleKind.TOKENS_UNUSABLE, COMPONENT)
+
+    def _apply(self, tokens_dir: Path) -> list[str]:
+        """Apply the folder if it has changed, and return the problems of what is in effect."""
+        found = read_declarations(tokens_dir, self._zones())
+        # An editor may delete a file for a moment while it saves, which must not revoke the token.
+        has_settled = found == self._last_read
+        self._last_read = found
+        # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
+        if self._applied is None or (has_settled and found != self._applied):
+            now = time.time()
+            self._folder.update_registry(lambda registry: registry.with_declared(found.secrets, found.problems, now))
+            self._applied = found
+        return list(self._applied.problems.values())
