@@ -1,4 +1,4 @@
-"""The ``backup`` settings: where and how often ``fivenines up`` writes backups (pure)."""
+"""The ``backup`` settings: where and how often backups are written (pure)."""
 
 import re
 from typing import Annotated, Any, Self

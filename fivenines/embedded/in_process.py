@@ -15,6 +15,7 @@ from canary.running.live_config import LiveConfig
 from fivenines.config import Config, with_renames
 from fivenines.config.successors import as_saved, keep_names, rename_hints
 from fivenines.embedded import preflight, secrets, used_folder
+from fivenines.embedded.backups import taking_backups
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.component_runner import ReloadRejected
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
@@ -29,7 +30,6 @@ from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
-from fivenines_core.io.restarts import keep_running
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.wire.troubles import TroubleKind
@@ -62,31 +62,11 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
         async with (
             announcing_unusable_destinations(reloader),
             _MonitoringComponents(config, resolved, listen).running(reloader),
-            _taking_backups(reloader),
+            taking_backups(reloader, run_by_up=True),
         ):
             used_folder.remember_files(resolved)
             release_free_memory()
             yield resolved
-
-
-@contextlib.asynccontextmanager
-async def _taking_backups(reloader: Reloader) -> AsyncIterator[None]:
-    """Follow the schedule of backups during the block, from the time that the configuration first has one."""
-
-    async def follow_schedule() -> None:
-        if reloader.config.backup is None:  # a ticket may be open from before a restart
-            TROUBLES.clear(TroubleKind.BACKUP_FAILED, "backup")
-        await reloader.wait_for(lambda config: config.backup is not None)
-        from fivenines.backup.schedule import BackupSchedule  # noqa: PLC0415
-
-        await BackupSchedule(lambda: reloader.config).run()
-
-    task = asyncio.create_task(keep_running("backup", follow_schedule), name="backup")
-    try:
-        yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])
 
 
 def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:

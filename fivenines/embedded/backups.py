@@ -1,0 +1,34 @@
+"""Take the scheduled backups in the process that has the ledger: ``up`` or ``collector run`` (shell).
+
+Alarm engines ask every collector for its troubles, so a failed backup opens a ticket even on a pair's standby machine.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator
+from functools import partial
+
+from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.restarts import keep_running
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.troubles import TroubleKind
+
+
+@contextlib.asynccontextmanager
+async def taking_backups(reloader: Reloader, *, run_by_up: bool) -> AsyncIterator[None]:
+    """Follow the schedule of backups during the block, from the time that the configuration first has one."""
+
+    async def follow_schedule() -> None:
+        if reloader.config.backup is None:  # a ticket may be open from before a restart
+            TROUBLES.clear(TroubleKind.BACKUP_FAILED, "backup")
+        await reloader.wait_for(lambda config: config.backup is not None)
+        from fivenines.backup.schedule import BackupSchedule, run_job  # noqa: PLC0415
+
+        await BackupSchedule(lambda: reloader.config, partial(run_job, run_by_up=run_by_up)).run()
+
+    task = asyncio.create_task(keep_running("backup", follow_schedule), name="backup")
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
