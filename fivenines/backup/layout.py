@@ -24,6 +24,7 @@ _SKIPPED = (
     "tmp????????",  # the drafts of a report
     "history-index.db",  # rebuilt from the history
     "part-rollups.db",  # rebuilt from the ledger
+    "lost+found",  # in the root of a volume, and readable only by root
     "running.json",
     "given.json",  # it would make commands use the old folders, which resolved.json names
     "journal-complete-*",

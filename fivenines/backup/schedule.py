@@ -110,6 +110,9 @@ class BackupSchedule:
         config, now = self._current_config(), self._clock()
         if (settings := config.backup) is None:
             TROUBLES.clear(TroubleKind.BACKUP_FAILED, COMPONENT)
+        elif unset := [name for path, name in config.origin.unset_names.items() if path[0] == "backup"]:
+            # A separate collector starts without these variables, because results matter more than backups.
+            _announce(f"no backup is taken, because the variable {unset[0]} is not set; set it for the collector")
         elif not is_due(settings, self._last, now):
             _announce(self._last.problem if self._last else None)
         elif not self._has_just_failed(settings, now):

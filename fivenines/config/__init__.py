@@ -110,7 +110,7 @@ class Config(Watched):
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
     )
     backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
-        None, description="The folder or bucket to which `fivenines up` writes backups, and how often."
+        None, description="The folder or bucket to which `fivenines up` or the collector writes backups, and how often."
     )
     status_pages: StatusPages = Field(
         {}, description="A status page for each customer, by name. Each is served at /status/for/NAME."

@@ -48,6 +48,8 @@ class Origin:
     file_warnings: tuple[str, ...] = field(default=(), compare=False)
     unset: tuple[str, ...] = field(default=(), compare=False)
     zone: str | None = field(default=None, compare=False)
+    unset_names: Mapping[KeyPath, str] = field(default_factory=dict, compare=False)
+    """For each setting that holds a stand-in, the name of a variable that it lacks."""
     location_warnings: tuple[str, ...] = field(default=(), compare=False)
 
     @property

@@ -87,6 +87,7 @@ class Source:
             tuple(dict.fromkeys(map(without_secrets, all_warnings))),
             tuple(use.message(f"{use.name} is not set here, so this is not checked") for use in self._variables.unset),
             self._zone,
+            {use.path: use.name for use in self._variables.unset},
         )
 
 

@@ -1,12 +1,14 @@
 """Run one component alone in its process, with reload support, for ``fivenines COMPONENT run`` (shell)."""
 
 import asyncio
+import contextlib
 
 from prometheus_client import disable_created_metrics
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
+from fivenines.embedded.backups import taking_backups
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.programs import component_coroutine
@@ -25,6 +27,8 @@ class _SingleComponent(ComponentTasks):
         self.name = "-".join(filter(None, (kind, region, zone)))
         self._kind, self._region = kind, region
         self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
+        self.takes_backups = kind == "collector"
+        self.followed = ("backup",) if self.takes_backups else ()
 
     def resolve(self, config: Config) -> Config:
         return config
@@ -63,7 +67,8 @@ def serve(
         reloader.catch_sighup()
         runner = _SingleComponent(kind, zone, region, listen)
         supervision = Supervision(runner.name, reloader.config.state_dir)
-        async with runner.running(reloader), supervision.started():
+        backups = taking_backups(reloader, run_by_up=False) if runner.takes_backups else contextlib.nullcontext()
+        async with runner.running(reloader), backups, supervision.started():
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

@@ -8,6 +8,8 @@ from fivenines_core.io.encodings import decode_text
 from fivenines_core.io.reloading import ReloadingValue
 
 MAX_BYTES = 65_536
+COPY_SUFFIXES = ("~", ".from-backup")
+"""Editors and ``fivenines restore`` leave such copies beside a file."""
 
 
 def read_secret(file: Path) -> str:
@@ -29,12 +31,13 @@ def _reloading_reader(read: Callable[[Path], str], file: Path) -> ReloadingValue
 
 
 def files_in(folder: Path) -> list[Path]:
-    """Return a folder's secrets, without the hidden entries of a Kubernetes volume and the copies that editors leave."""
+    """Return a folder's secrets, without copies, subfolders and the hidden entries of a Kubernetes volume."""
     try:
         paths = sorted(folder.iterdir())
     except OSError as error:
         raise type(error)(f"{folder} cannot be read: {error.strerror}; check the path and its permissions") from error
-    return [path for path in paths if not (path.name.startswith(".") or path.name.endswith("~") or path.is_dir())]
+    visible = [path for path in paths if not path.name.startswith(".")]
+    return [path for path in visible if not path.name.endswith(COPY_SUFFIXES) and not path.is_dir()]
 
 
 def load_secret(file: Path) -> str:

@@ -141,8 +141,7 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
     ``fivenines up`` filled in are used too.
     """
     make_output_optional()
-    needs = (section, "backup") if section == "collector" else (section,)  # the collector takes the scheduled backups
-    purpose = Purpose(needs, None if path else saved_variables, zone)
+    purpose = Purpose((section,), None if path else saved_variables, zone)
     config = load_config_or_exit(path, purpose=purpose)
     print_warnings(config.origin.warnings)
     if path is None:

@@ -5,6 +5,7 @@ import pytest
 from collector.gateway import declared
 from collector.gateway.declared import DeclaredLocations
 from collector.gateway.folder import GatewayFolder
+from fivenines.backup import restore_config
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.troubles import TroubleKind
@@ -109,6 +110,11 @@ def test_a_bad_file_opens_a_ticket_and_harms_no_location(gateway, name, content,
     (gateway.tokens / name).unlink()
     gateway.settled()
     assert not ticket()
+
+
+def test_the_copy_that_a_restore_leaves_is_no_location(gateway):
+    (gateway.tokens / f"az1{restore_config.SUFFIX}").write_text(token(SECOND))
+    assert gateway.settled().names == ("az1",)
 
 
 def test_a_missing_folder_revokes_nothing(gateway, tmp_path):

@@ -124,7 +124,7 @@ def shorthand(fill):
 
 
 def sections(fill):
-    fill.files["tokens/office"] = f"fn1.{SECRET}.{'p' * 43}"
+    fill.files["locations/office"] = f"fn1.{SECRET}.{'p' * 43}"
     user = {"username": "me"} if fill.variant % 2 else {}
     nats, servers = ("token_file", "credentials_file", "nkey_file"), [f"tls://{HOST}:9"]
     return {
@@ -166,7 +166,7 @@ def sections(fill):
         "cluster": fill(
             "ClusterConfig", archive=fill("ArchiveConfig"), credentials=[fill("Credential", access_key_id="me")]
         ),
-        "gateway": fill("GatewayConfig", tokens_dir="tokens"),
+        "gateway": fill("GatewayConfig", tokens_dir="locations"),
         "grafana": fill("GrafanaConfig"),
         "traffic": fill("TrafficConfig"),
     }

@@ -7,6 +7,7 @@ from pyarrow import fs
 from fivenines.backup.naming import backup_name, expired
 from fivenines.backup.schedule import BackupSchedule, Outcome, run_job
 from fivenines.config import ConfigError, load, parse
+from fivenines.config.origin import Purpose
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.troubles import TROUBLES
 from tests.s3_server import s3_server
@@ -138,3 +139,12 @@ async def test_the_child_process_writes_to_a_bucket_and_prunes(fivenines, origin
         assert "does not exist" in fivenines(empty, "restore", "s3://backups/none.tar.gz", status=2).stderr
         assert outcome.address in fivenines(empty, "restore", "s3://backups/monitor").stdout
         fivenines(empty, "ledger", "verify")
+
+
+@pytest.mark.parametrize("backup", ["{to: '${MISSING}'}", "{to: /backups, keep: '${MISSING}'}"])
+async def test_a_collector_without_a_variable_of_the_backup_runs_and_opens_a_ticket(tmp_path, backup):
+    world = World(tmp_path)
+    world.config = parse(f"state_dir: {tmp_path}\nbackup: {backup}", "fivenines.yaml", Purpose(("collector",)))
+    runs, trouble = await world.after(DAY)
+    assert runs == 0
+    assert "the variable MISSING is not set" in trouble

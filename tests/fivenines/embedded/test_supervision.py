@@ -91,7 +91,7 @@ def test_in_an_image_health_needs_no_option_no_valid_file_and_no_models(start, m
     command = [sys.executable, "-X", "importtime", "-m", "fivenines", "health"]
     result = subprocess.run(command, capture_output=True, text=True, check=True)
     assert "is healthy" in result.stdout
-    assert "pydantic" not in result.stderr
+    assert "fivenines.config" not in result.stderr
 
 
 @linux_only
