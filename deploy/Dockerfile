@@ -8,9 +8,10 @@ FROM python:3.13-slim AS common
 RUN apt-get update && apt-get install --yes --no-install-recommends tini && apt-get clean && rm -rf /var/lib/apt/lists/*
 COPY requirements/canary.txt /opt/fivenines/requirements/
 RUN python -m pip install --no-cache-dir --require-hashes --requirement /opt/fivenines/requirements/canary.txt
-# A new volume takes the owner of the folder that it is mounted on.
+# A new volume takes the owner of the folder that it is mounted on. The Compose example hands out its tokens in volumes.
 RUN useradd --system --uid 10001 --home-dir /var/lib/fivenines --create-home fivenines \
-    && install -d -o fivenines -m 0700 /var/lib/fivenines-tokens /var/backups/fivenines
+    && install -d -o fivenines -m 0700 /var/lib/fivenines-tokens /var/backups/fivenines \
+        /var/lib/fivenines-canaries/az1 /var/lib/fivenines-canaries/az2 /var/lib/fivenines-canaries/az3
 # /dev/shm is writable in a read-only container too, and `fivenines health` finds it without a configuration.
 # Docker does not restart an unhealthy container, so the watchdog ends a process that hangs.
 ENV FIVENINES_HEALTH_DIR=/dev/shm/fivenines FIVENINES_WATCHDOG_SECONDS=180
@@ -23,6 +24,8 @@ FROM common AS package
 WORKDIR /opt/fivenines
 COPY pyproject.toml README.md LICENSE ./
 COPY deploy/systemd deploy/systemd
+COPY deploy/up/fivenines.yaml deploy/up/
+COPY deploy/two-machines.yaml deploy/
 COPY canary canary
 COPY cfa cfa
 COPY cluster cluster

@@ -87,7 +87,7 @@ def _copy_inputs(context: Path) -> None:
         if line.startswith("COPY ") and "--from" not in line:
             sources += line.split()[1:-1]
     for source in sources:
-        (context / source).parent.mkdir(exist_ok=True)
+        (context / source).parent.mkdir(parents=True, exist_ok=True)
         if (ROOT / source).is_dir():
             shutil.copytree(ROOT / source, context / source, ignore=shutil.ignore_patterns("__pycache__"))
         else:
