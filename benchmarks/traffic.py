@@ -25,7 +25,7 @@ from benchmarks.figures import Result
 from benchmarks.target_files import free_port
 from benchmarks.tenant_pages import COUNTER, Replica, serving
 from benchmarks.watching import PROMETHEUS, TOGETHER_SECONDS, WARM_UP_SECONDS, selected
-from cfa.feeds.collector_client import bearer_header
+from fivenines_core.io.secret_file import bearer_header
 from tests.processes import cpu_seconds, memory_bytes, running
 
 ROWS = ["200", "2000"]

@@ -15,6 +15,8 @@ from fivenines.commands.shared.command_table import (
     LazyCommands,
     is_for_joined_canary,
 )
+from fivenines.commands.shared.missing_library import explain_missing, missing_library
+from fivenines.commands.shared.output import fail, first_cause
 from fivenines.commands.shared.repeated_options import NoRepeatedOptionsGroup
 from fivenines_core.model.release import __version__
 
@@ -23,6 +25,14 @@ class _RootGroup(NoRepeatedOptionsGroup):
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
         self.commands = cast("dict[str, Any]", LazyCommands(COMMANDS))
+
+    def invoke(self, ctx: Any) -> Any:
+        try:
+            return super().invoke(ctx)
+        except (ModuleNotFoundError, ExceptionGroup) as error:
+            if library := missing_library(first_cause(error)):
+                fail(explain_missing(library))
+            raise
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         if args[0] in JOINED_COMMANDS and is_for_joined_canary(args[1:]):
@@ -33,11 +43,16 @@ class _RootGroup(NoRepeatedOptionsGroup):
         """List the commands by topic, each with its whole first sentence."""
         width = max(map(len, self.commands))
         for heading, section in SECTIONS.items():
-            commands = {name: self.commands[name] for name in section if " " not in name}
             with formatter.section(heading):
-                formatter.write_dl(
-                    [(name.ljust(width), command.get_short_help_str(limit=200)) for name, command in commands.items()]
-                )
+                formatter.write_dl([(name.ljust(width), self._summary(name)) for name in section if " " not in name])
+
+    def _summary(self, name: str) -> str:
+        try:
+            return self.commands[name].get_short_help_str(limit=200)
+        except ModuleNotFoundError as error:
+            if library := missing_library(error):
+                return f"Not available in this installation, which lacks {library}."
+            raise
 
 
 app = typer.Typer(

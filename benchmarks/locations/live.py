@@ -19,8 +19,8 @@ from benchmarks.locations.centre import Centre, running_centre
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS, LOCATIONS, PHASES, SCENARIO, Phase
 from benchmarks.locations.senders import Sender, follow_real_time
 from benchmarks.target_files import free_port
-from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.wire.codec import decode_intervals
 from fivenines_core.wire.observation import Level, Outcome
 from tests.processes import cpu_seconds, memory_bytes

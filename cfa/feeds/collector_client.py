@@ -14,7 +14,7 @@ import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.http_client import http_session
-from fivenines_core.io.secret_file import read_token
+from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -29,16 +29,6 @@ MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
 T = TypeVar("T")
 _decode_troubles = msgspec.json.Decoder(list[Trouble]).decode
-
-
-def bearer_header(token_file: Path | None) -> dict[str, str]:
-    """Return the ``Authorization`` header, reading the token file each time so that the token can be rotated.
-
-    Raises ``OSError`` if there is no token yet.
-    """
-    if token_file is None:
-        return {}
-    return {"Authorization": f"Bearer {read_token(token_file)}"}
 
 
 class CollectorClient:

@@ -9,11 +9,11 @@ import aiohttp
 import msgspec
 
 from cfa.config.destinations import Pair
-from cfa.feeds.collector_client import bearer_header
 from cfa.state.database import StateStore
 from cfa.state.replica_rows import Changes, ReplicaPosition
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session
+from fivenines_core.io.secret_file import bearer_header
 
 logger = logging.getLogger("cfa.pair.follower")
 

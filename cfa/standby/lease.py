@@ -19,9 +19,8 @@ from pathlib import Path
 import aiohttp
 import msgspec
 
-from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.http_client import http_session
-from fivenines_core.io.secret_file import read_token
+from fivenines_core.io.secret_file import bearer_header, read_token
 
 logger = logging.getLogger("cfa.pair.lease")
 

@@ -23,6 +23,16 @@ def read_token(file: Path) -> str:
     return _reloading_reader(_load_token, file)()
 
 
+def bearer_header(token_file: Path | None) -> dict[str, str]:
+    """Return the ``Authorization`` header, reading the token file each time so that the token can be rotated.
+
+    Raises ``OSError`` if there is no token yet.
+    """
+    if token_file is None:
+        return {}
+    return {"Authorization": f"Bearer {read_token(token_file)}"}
+
+
 @cache  # exceptions are not cached, so the next call tries again
 def _reloading_reader(read: Callable[[Path], str], file: Path) -> ReloadingValue[str]:
     return ReloadingValue(partial(read, file), file)

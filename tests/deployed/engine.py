@@ -181,18 +181,22 @@ def _network_namespace() -> Iterator[tuple[str, ...]]:
         yield ("nsenter", f"--net=/proc/{holder.pid}/ns/net")
 
 
+def own_limits() -> list[str]:
+    """This process's limits, for podman, whose defaults may be higher than it is allowed to set."""
+    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
+    return [f"nofile={files}:{files}", f"nproc={processes}:{processes}"]
+
+
 def _podman_environment(home: Path) -> dict[str, str]:
     """Write podman's settings and the `docker` shim into the folder, and return the variables that select them."""
     program("podman")
     program("runc")
     if os.geteuid() != 0:
         missing("the proofs need root to run podman")
-    # podman's default limits may be higher than this process is allowed to set.
-    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
     (home / "containers.conf").write_text(f"""
 [containers]
-default_ulimits = ["nofile={files}:{files}", "nproc={processes}:{processes}"]
+default_ulimits = {json.dumps(own_limits())}
 log_driver = "k8s-file"
 [network]
 network_backend = "netavark"

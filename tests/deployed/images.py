@@ -15,7 +15,7 @@ import pytest
 
 from tests.dashboards.peers import missing, program
 from tests.deployed.debian import HOST_AUTHORITIES, debian_folder, locked
-from tests.deployed.engine import Engine, builder, has_docker
+from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
 OFFICIAL_BASE = "python:3.13-slim"
@@ -115,7 +115,9 @@ def _image(machine: Engine, name: str, command: str) -> str:
 
 def _build(machine: Engine, command: str) -> None:
     # On the host's network, apt and pip reach what they reach outside, and podman adds no bridge to the machine.
-    options = "--network host" if has_docker() else "--network host --pull-never"
+    options = "--network host"
+    if not has_docker():
+        options += f" --pull-never --ulimit {','.join(own_limits())}"
     machine.run(f"{command.removesuffix(' .')} {options} .", timeout=BUILD_SECONDS)
 
 
