@@ -1,4 +1,5 @@
-# /etc/fivenines/fivenines.yaml for `fivenines up` under systemd or in a container (docs/guide/operating.md).
+# /etc/fivenines/fivenines.yaml for `fivenines up` under systemd (docs/guide/operating.md) or in a container
+# (docs/guide/containers.md).
 state_dir: /var/lib/fivenines
 
 services:

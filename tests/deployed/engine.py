@@ -27,6 +27,7 @@ T = TypeVar("T")
 
 # What a test's containers, volumes and networks must be named like, so that they are removed from Docker afterwards.
 PREFIX = "fivenines"
+MAX_PROCESSES = 4096
 
 DOCKER_SHIM = """#!/bin/sh
 if [ "$1" = compose ]; then
@@ -182,10 +183,9 @@ def _network_namespace() -> Iterator[tuple[str, ...]]:
 
 
 def own_limits() -> list[str]:
-    """This process's limits, for podman, whose defaults may be higher than it is allowed to set."""
+    """Limits for containers. podman's defaults may be higher than it is allowed to set."""
     _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
-    return [f"nofile={files}:{files}", f"nproc={processes}:{processes}"]
+    return [f"nofile={files}:{files}", f"nproc={MAX_PROCESSES}:{MAX_PROCESSES}"]
 
 
 def _podman_environment(home: Path) -> dict[str, str]:
