@@ -19,6 +19,7 @@ from cfa.delivery.destinations.apprise_plugin import Plugin, read_receivers
 from cfa.delivery.destinations.apprise_receivers import is_owed
 from cfa.delivery.destinations.http import SecretSource, SecretText
 from cfa.delivery.destinations.layout import Entry, digest_entries
+from cfa.delivery.destinations.mail_greeting import correct_smtplib_greeting
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
@@ -40,6 +41,7 @@ def import_apprise() -> Any:
         raise MissingPackage(REMEDY) from error
     for logger in ("apprise", "urllib3"):  # both log URLs, which are secrets
         logging.getLogger(logger).setLevel(logging.CRITICAL)
+    correct_smtplib_greeting()
     return apprise
 
 

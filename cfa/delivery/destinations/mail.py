@@ -21,7 +21,6 @@ from email.headerregistry import BaseHeader, UnstructuredHeader
 from email.message import EmailMessage
 from email.policy import Policy
 from email.utils import format_datetime
-from functools import cache
 
 import aiosmtplib
 
@@ -29,6 +28,7 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import Destination, SmtpConfig
 from cfa.delivery.destinations.http import read_secret
 from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
+from cfa.delivery.destinations.mail_greeting import greeting, machine_name
 from cfa.delivery.destinations.mail_html import mail_html
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
@@ -172,16 +172,16 @@ async def open_session(config: SmtpConfig) -> aiosmtplib.SMTP:
         hostname=config.host,
         username=config.username,
         password=password,
-        local_hostname=await in_own_thread(ehlo_name),
         timeout=CONNECT_SECONDS,
         use_tls=config.security == "tls",
         start_tls=config.security == "starttls",
         tls_context=None if config.security == "plain" else client_tls(config.ca_file),
     )
+    own_name = await in_own_thread(machine_name)
     connection = await _connect(config.host, config.port or PORTS[config.security])
     with contextlib.ExitStack() as on_failure:
         on_failure.callback(client.close)
-        await client.connect(sock=connection)
+        await client.connect(sock=connection, local_hostname=greeting(own_name, connection.getsockname()[0]))
         on_failure.pop_all()
     return client
 
@@ -212,18 +212,6 @@ async def _connect_to_address(address: str, port: int) -> socket.socket:
         await connect_to_ip(asyncio.get_running_loop(), connection, address, port)
         on_failure.pop_all()
     return connection
-
-
-@cache
-def ehlo_name() -> str:
-    """Return this host's name for EHLO: its fully qualified name, or else an address literal (RFC 5321 §4.1.1.1)."""
-    name = socket.getfqdn()
-    if "." in name.strip("."):
-        return name
-    try:
-        return f"[{socket.gethostbyname(socket.gethostname())}]"
-    except OSError:
-        return "[127.0.0.1]"
 
 
 def message_id(sender: str, key: str) -> str:
