@@ -41,7 +41,7 @@ def _load(path: Path | None) -> _Record:
 
 def _save(record: _Record, path: Path) -> bool:
     try:
-        with replacing(path, durable=False) as file:
+        with replacing(path, mode=0o600, durable=False) as file:
             file.write(msgspec.json.encode(record))
     except OSError as error:
         logger.warning("cannot record the checks in %s: %s", path, error)

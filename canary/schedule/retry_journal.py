@@ -61,7 +61,7 @@ class RetryJournal:
             del self._lines[check]
         try:
             if self._appended is None or self._appended > len(self._lines) + SPARE_LINES:
-                with replacing(self._path, durable=False) as file:
+                with replacing(self._path, mode=0o600, durable=False) as file:
                     file.writelines(self._lines.values())
                 self._appended = 0
             else:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from cfa.state.salvage import UNREADABLE, copy_readable_rows, is_intact
 from fivenines_core.io.durable_files import SQLITE_FULL_SYNC
+from fivenines_core.io.private_files import make_database_private
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
 
@@ -147,6 +148,7 @@ class StateFile:
         aside = self._path.with_name(f"{self._path.name}.damaged-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}")
         try:
             new.unlink(missing_ok=True)
+            make_database_private(new)
             with contextlib.closing(_connect(new)) as database:
                 self.db.backup(database)
             for suffix in ("-wal", ""):
@@ -181,6 +183,7 @@ def _connect(name: Path | str = ":memory:", *, uri: bool = False) -> sqlite3.Con
 
 
 def _connect_for_writing(path: Path) -> sqlite3.Connection:
+    make_database_private(path)  # it holds the key that signs links, and the subscribers' addresses
     database = _connect(path)
     try:
         database.execute("PRAGMA journal_mode = WAL")

@@ -10,7 +10,7 @@ import msgspec
 
 from collector.ledger import schema
 from fivenines_core.io import data_folder
-from fivenines_core.io.durable_files import make_folder
+from fivenines_core.io.private_files import is_open_to_all, make_database_private
 from fivenines_core.wire.series import Series
 
 FILE_NAME = "ledger.db"
@@ -59,8 +59,6 @@ def database_path(folder: Path) -> Path:
 def lock(folder: Path) -> IO[str]:
     """Lock ``folder`` until the returned file is closed; raises :class:`LedgerError` if another process holds it."""
     try:
-        with contextlib.suppress(OSError):  # locking explains the error
-            make_folder(folder, 0o700)
         return data_folder.lock(folder, "collector")
     except OSError as error:
         raise LedgerError(str(error)) from error
@@ -68,6 +66,9 @@ def lock(folder: Path) -> IO[str]:
 
 def open_for_writing(path: Path) -> sqlite3.Connection:
     """Open the write connection, creating or upgrading the tables; raises :class:`LedgerError` for an unusable file."""
+    # The ledger quotes the services' responses. A closed folder protects it, and may be shared with a group on purpose.
+    if is_open_to_all(path.parent):
+        make_database_private(path)
     database: sqlite3.Connection | None = None
     try:
         database = sqlite3.connect(path, isolation_level=None, check_same_thread=False)

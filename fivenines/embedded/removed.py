@@ -25,6 +25,6 @@ def with_removed(config: Config) -> CfaConfig:
     removed = {name: at or time.time() for name, at in known.items() if name not in names}
     with contextlib.suppress(OSError):  # the alarm engine reports a folder that cannot be written
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with replacing(path, durable=False) as file:
+        with replacing(path, mode=0o600, durable=False) as file:
             file.write(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
     return config.cfa.model_copy(update={"removed": removed | config.cfa.removed})

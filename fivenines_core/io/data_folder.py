@@ -23,7 +23,7 @@ _REMEDIES = {
 def lock(folder: Path, component: str) -> IO[str]:
     """Lock ``folder`` until the returned file is closed. Raises ``OSError`` with advice if that fails."""
     try:
-        make_folder(folder)
+        make_folder(folder, 0o700)
         lock_file = (folder / "lock").open("w")
     except OSError as error:
         raise OSError(f"{folder} cannot be written ({error.strerror}): choose another data_dir") from error

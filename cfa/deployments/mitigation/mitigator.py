@@ -59,7 +59,7 @@ class Journal:
     def put(self, action: MitigationRecord) -> None:
         """Add an action, or replace the one with the same key, and write the file before returning."""
         self.taken = [*(t for t in self.taken if t.key != action.key), action][-MAX_JOURNAL_ENTRIES:]
-        with replacing(self._path, durable=False) as file:
+        with replacing(self._path, mode=0o600, durable=False) as file:
             file.write(json.dumps([asdict(t) for t in self.taken], indent=1).encode())
 
 
