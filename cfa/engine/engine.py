@@ -218,6 +218,10 @@ class Engine:
         """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
         return self._collector_clock.now()
 
+    def real_time(self) -> float:
+        """Return UTC on this machine's clock, by which access expires. :meth:`now` lags while a backlog is read."""
+        return self._clock()
+
     async def act(self, action: OperatorAction, is_current: Callable[[], bool] = lambda: True) -> ActionResult:
         """Apply an operator's action and return once it is durable, or return the reason for rejecting it.
 

@@ -77,7 +77,7 @@ class PeopleApi:
                 raise RequestRejected(403, "other_name", f"by must be the name of the session, {user.name}")
 
     async def _session_user(self, request: web.Request) -> User | None:
-        return await self._store.run(self._store.use_session, _session_of(request), self._engine.now())
+        return await self._store.run(self._store.use_session, _session_of(request), self._engine.real_time())
 
     async def _user(self, request: web.Request) -> User:
         if user := await self._session_user(request):
@@ -90,7 +90,7 @@ class PeopleApi:
         return json_response({"users": await self._store.run(self._store.users)})
 
     async def _add_user(self, request: web.Request) -> web.Response:
-        body, now = await json_body(request, NewUser), self._engine.now()
+        body, now = await json_body(request, NewUser), self._engine.real_time()
         name = body.name.strip()
         if not (name.strip(".") and name.isprintable() and len(name) <= MAX_AUTHOR_CHARACTERS):
             raise RequestRejected(422, "bad_value", f"a name has 1 to {MAX_AUTHOR_CHARACTERS} printable characters")
@@ -106,7 +106,7 @@ class PeopleApi:
 
     async def _sign_in(self, request: web.Request) -> web.Response:
         body, at = await json_body(request, LinkRequest), time.monotonic()
-        result = await self._store.run(self._store.open_link, body.link, self._engine.now(), confirm=body.confirm)
+        result = await self._store.run(self._store.open_link, body.link, self._engine.real_time(), confirm=body.confirm)
         if isinstance(result, str):
             # A valid link always works: it cannot be guessed, and a stranger must not lock out who is on call.
             if sum(at - failed_at < 60 for failed_at in self._failures) >= MAX_FAILURES_PER_MINUTE:
@@ -164,7 +164,8 @@ class PeopleApi:
         link = LinkSigner(await store.run(store.signing_key), ()).verify(text)
         if link is None or (sent := await store.run(store.notification, *link[:4])) is None:
             raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
-        if engine.now() >= link.expires_at:
+        # The message was dated by the collector's clock, which may be ahead of this machine's.
+        if max(engine.real_time(), engine.now()) >= link.expires_at:
             raise RequestRejected(410, "link_expired", "This link has expired. Use that of the latest reminder.")
         await engine.committer.commit_due(())  # just after a start, this loads the open incidents
         planner = engine.committer.planner

@@ -23,14 +23,14 @@ class Subscriptions(Collector):
 
     def __init__(self, engine: Engine, store: StateStore, pages: StatusPageApi, permit: Callable[[], float]) -> None:
         config = engine.config
-        self._clock = engine.now
+        self._clock = engine.real_time
         self.book = SubscriptionBook(store, config.status_pages)
-        self.api = SubscriptionsApi(config, self.book, engine.now)
+        self.api = SubscriptionsApi(config, self.book, engine.real_time)
         self._watcher = PageWatcher(engine, pages, self.book)
         self._sender: Sender | None = None
         if config.has_subscriptions:
             is_current = self._watcher.is_current
-            self._sender = Sender(config, self.book, clock=engine.now, permit=permit, is_current=is_current)
+            self._sender = Sender(config, self.book, clock=engine.real_time, permit=permit, is_current=is_current)
 
     async def run(self) -> None:
         """Run until cancelled."""

@@ -120,3 +120,14 @@ async def test_a_restore_keeps_users_and_ends_sessions_and_links(company):
     await company.wait(3_700, "db")
     await company.tap(company.link("ops"), cookie(await company.sign_in("ann")))
     assert company.acknowledged() == {"db": "ann"}
+
+
+async def test_access_expires_while_the_engine_still_reads_old_results(company, monkeypatch):
+    session, invitation, page = await company.sign_in("ann"), await company.invite("bob"), await company.page("db")
+    stopped_at = company.alarm.engine.now()
+    monkeypatch.setattr(company.alarm.engine, "now", lambda: stopped_at)
+    company.skip(33 * DAY)
+    assert await company.name_of(session) is None
+    for link in (invitation, page):
+        assert (await company.console("GET", link)).has_status_and_text(410, "has expired")
+    assert await company.name_of(await company.sign_in("carol")) == "carol"
