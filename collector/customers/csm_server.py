@@ -247,6 +247,8 @@ def _open_socket(config: CustomersConfig) -> socket.socket:
     try:
         _enlarge_buffer(sock, config.csm_buffer_bytes)
         sock.setblocking(False)
+        if sock.family == socket.AF_INET6:  # "::" takes IPv4 too, whatever the system's default
+            sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
         sock.bind((config.csm_host, config.csm_port or 0))
     except BaseException:
         sock.close()

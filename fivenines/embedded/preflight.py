@@ -16,6 +16,7 @@ from pathlib import Path
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines_core.io.full_disk import unless_disk_full
 from fivenines_core.io.listener import try_listening
+from fivenines_core.model.listening import ListenAddress
 
 
 class StartupConflict(Exception):
@@ -96,8 +97,8 @@ def _is_free(name: str, host: str, port: int) -> bool:
 
 def _describe_holder(host: str, port: int) -> str:
     """Describe the process listening at this address; this works on Linux, for processes that we may inspect."""
-    inode = _listening_inode(host, port)
-    if inode is not None:
+    inodes = (_listening_inode(each, port) for each in ListenAddress(host, port).bound_hosts)
+    for inode in filter(None, inodes):
         for entry in Path("/proc").glob("[0-9]*/fd/*"):
             with contextlib.suppress(OSError):
                 if entry.readlink().name == f"socket:[{inode}]":

@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, cast
 
-from aiohttp import web
+from aiohttp import StreamReader, web
 from aiohttp.typedefs import Handler
 
 from fivenines_core.io.access import READ_METHODS
@@ -33,6 +33,10 @@ LONG_READ_SECONDS = 1.0
 """A GET or HEAD that takes longer is a long poll or has a slow client. It may be evicted if no connection is idle."""
 GRACE_SECONDS = 0.5
 """Added to the body timeout, so that a handler with its own deadline for the body responds first."""
+HEADER_BYTES_MAX = 64 * 1024
+"""The limit of one header. A sign-on proxy keeps a user's tokens and groups in cookies, and passes them all on."""
+HEAD_BYTES_MAX = 1024 * 1024
+"""The limit of all headers of a request, which bounds the memory that a client without a token can take."""
 _BUSY_RESPONSE = (
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
     b'{"error": "busy", "detail": "too many connections: try again later."}'
@@ -73,7 +77,11 @@ async def listening(
         stack.push_async_callback(listener.close)
         _ALL_LISTENERS.add(listener)
         listener.sweep()
-        found = await listener.loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+        found: list[tuple[Any, ...]] = []
+        for each in ListenAddress(host, port).bound_hosts:
+            found += await listener.loop.getaddrinfo(
+                each or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
+            )
         for server_socket in _bind(host, port, found, stack):
             listener.loop.add_reader(server_socket, listener.accept, server_socket)
             stack.callback(listener.loop.remove_reader, server_socket)
@@ -82,7 +90,9 @@ async def listening(
 
 def try_listening(host: str, port: int) -> None:
     """Raise ``OSError`` if :func:`listening` could not bind this address now."""
-    found = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+    found: list[tuple[Any, ...]] = []
+    for each in ListenAddress(host, port).bound_hosts:
+        found += socket.getaddrinfo(each or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     with contextlib.ExitStack() as stack:
         _bind(host, port, found, stack)
 
@@ -125,11 +135,30 @@ class _Connection(web.RequestHandler):
             auto_decompress=listener.options.decompress,
             keepalive_timeout=KEEPALIVE_SECONDS,
             lingering_time=1.0,
+            max_field_size=HEADER_BYTES_MAX,
         )
         self._listener, self._socket = listener, accepted
         self.request: web.Request | None = None
         self.since = listener.loop.time()
         self.idle_seconds = listener.options.request_seconds
+        self._head_bytes = 0
+        self._latest_body: StreamReader | None = None
+
+    def begin(self, request: web.Request) -> None:
+        """Record that a request's headers have arrived."""
+        self.request = request
+        self.since = self._listener.loop.time()
+        self._head_bytes = 0
+        self._latest_body = request.content
+
+    def data_received(self, data: bytes) -> None:
+        """Drop a client whose headers do not end. aiohttp limits only their number and the size of each."""
+        if self._head_bytes > HEAD_BYTES_MAX:
+            self.drop()
+            return
+        if self._latest_body is None or self._latest_body.is_eof():
+            self._head_bytes += len(data)
+        super().data_received(data)
 
     async def open(self) -> None:
         try:
@@ -267,7 +296,7 @@ class _Listener:
     @web.middleware
     async def _track(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         connection = cast("_Connection", request.protocol)
-        connection.request, connection.since = request, self.loop.time()
+        connection.begin(request)
         try:
             return await (handler(request) if request.content.is_eof() else self._with_deadline(request, handler))
         except RequestRejected as refused:

@@ -31,6 +31,16 @@ class ListenAddress(NamedTuple):
         except ValueError:
             return self.host in ("", "0")
 
+    @property
+    def bound_hosts(self) -> tuple[str, ...]:
+        """The hosts to bind: ``::`` stands for IPv4 too.
+
+        IPv4 gets a socket of its own. On a shared one, its peers would appear as ``::ffff:10.0.0.1``, and match no rule.
+        """
+        if self.is_wildcard and ":" in self.host:
+            return (self.host, "0.0.0.0")  # noqa: S104 - the user asked for all addresses
+        return (self.host,)
+
     def reachable(self, name: str | None = None) -> Self:
         """Return the address to connect to. A wildcard becomes ``name``, by default the loopback of its family."""
         loopback = "::1" if ":" in self.host else "127.0.0.1"

@@ -75,7 +75,7 @@ def headers(rng: random.Random, route: Route, number: int) -> Attack:
     """Very long, very many, or contradicting each other."""
     body = route.valid(rng, number)
     lines = rng.choice((
-        (f"X-Long: {'x' * 20_000}",),
+        (f"X-Long: {'x' * 70_000}",),
         tuple(f"X-{i}: {i}" for i in range(5000)),
         ("Content-Length: 1", "Content-Length: 2"),
         ("Transfer-Encoding: chunked, chunked",),

@@ -151,3 +151,39 @@ def test_only_local_programs_and_verified_clients_write_without_a_token(
     """Web pages and other machines may not."""
     transport = Mock(get_extra_info={"peername": (address, 1), "peercert": certificate}.get)
     assert AccessPolicy().may_write(make_mocked_request("POST", "/", headers, transport=transport)) is allowed
+
+
+@pytest.mark.parametrize(("size", "expected"), [(60_000, 200), (70_000, 400)])
+async def test_a_header_may_hold_the_cookies_of_a_sign_on_proxy(size: int, expected: int) -> None:
+    async with serving() as site:
+        assert (
+            await status(await site.send(b"GET / HTTP/1.1\r\nHost: x\r\nCookie: %b\r\n\r\n" % (b"a" * size)))
+            == expected
+        )
+
+
+async def test_megabytes_of_headers_end_the_connection() -> None:
+    async with serving() as site:
+        reader = await site.send(b"GET / HTTP/1.1\r\nHost: x\r\n" + b"X-Long: %b\r\n" % (b"a" * 60_000) * 50)
+        with contextlib.suppress(ConnectionError):
+            assert await reader.read() == b""
+
+
+async def test_bodies_and_earlier_requests_do_not_count_as_headers() -> None:
+    request = b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n" + b"a" * 1_000_000
+    async with serving() as site:
+        reader = await site.send(b"")
+        for _ in range(20):
+            site.writer.write(request)
+            assert await status(reader) == 200
+
+
+async def test_the_ipv6_wildcard_takes_ipv4_clients_under_their_own_address() -> None:
+    peers, app, port = [], web.Application(), free_port()
+    options = ListenerOptions(on_response=lambda request, _: peers.append(request.remote))
+    async with listening(app, "::", port, options):
+        reader, writer = await asyncio.open_connection("127.0.0.1", port)
+        with contextlib.closing(writer):
+            writer.write(GET)
+            await status(reader)
+    assert peers == ["127.0.0.1"]
