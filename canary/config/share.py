@@ -69,6 +69,7 @@ class Share(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     endpoints: dict[str, Any] = {}
     services: dict[str, ServiceTiming] = {}
     zones: dict[str, str] = {}
+    is_private: bool = False
 
 
 def withheld_message(setting: str) -> str:

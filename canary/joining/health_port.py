@@ -8,7 +8,9 @@ import contextlib
 from collections.abc import AsyncIterator, Callable
 from http import HTTPStatus
 
-from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
+from prometheus_client import CONTENT_TYPE_LATEST
+
+from fivenines_core.model.listening import ListenAddress
 
 REQUEST_SECONDS = 5.0
 MAX_CONNECTIONS = 32
@@ -18,18 +20,19 @@ MAX_CONNECTIONS = 32
 class HealthPort:
     """Responds to one request per connection. ``is_ready`` tells whether an assignment is running."""
 
-    def __init__(self, registry: CollectorRegistry, is_ready: Callable[[], bool]) -> None:
-        self._registry = registry
+    def __init__(self, metrics_page: Callable[[], bytes], is_ready: Callable[[], bool]) -> None:
+        self._metrics_page = metrics_page
         self._is_ready = is_ready
         self._connections = 0
 
     @contextlib.asynccontextmanager
     async def listening(self, host: str, port: int) -> AsyncIterator[None]:
         """Serve for the duration of the block. Raises ``OSError`` with the remedy."""
+        address = ListenAddress(host, port)
         try:
-            server = await asyncio.start_server(self._serve, host, port)
+            server = await asyncio.start_server(self._serve, address.bound_hosts, port)
         except OSError as error:
-            raise OSError(f"cannot listen on {host}:{port} ({error.strerror}); choose another --health-port") from error
+            raise OSError(f"cannot listen on {address} ({error.strerror}); choose another --health-port") from error
         with contextlib.closing(server):
             yield
 
@@ -52,7 +55,7 @@ class HealthPort:
         if method not in (b"GET", b"HEAD") or path not in (b"/live", b"/healthz", b"/ready", b"/metrics"):
             status, body = HTTPStatus.NOT_FOUND, b"use GET /live, /ready or /metrics\n"
         elif path == b"/metrics":
-            kind, body = CONTENT_TYPE_LATEST, generate_latest(self._registry)
+            kind, body = CONTENT_TYPE_LATEST, self._metrics_page()
         elif path == b"/ready" and not self._is_ready():
             status, body = HTTPStatus.SERVICE_UNAVAILABLE, b"no assignment yet\n"
         head = f"HTTP/1.1 {status:d} {status.phrase}\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n"

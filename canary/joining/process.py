@@ -85,8 +85,12 @@ class JoinedCanary:
         self._centre.changed.clear()
 
     def _serving_health(self) -> contextlib.AbstractAsyncContextManager[None]:
-        port = HealthPort(self._metrics.registry, lambda: self._probing is not None)
+        port = HealthPort(self._metrics_page, lambda: self._probing is not None)
         return port.listening(*address) if (address := self._membership.health_address) else contextlib.nullcontext()
+
+    def _metrics_page(self) -> bytes:
+        is_private = self._probing is not None and self._probing.applied.config.inventory.is_private
+        return self._metrics.page(with_names=not is_private)
 
     async def _apply(self, assignment: Assignment, group: asyncio.TaskGroup) -> None:
         is_new, self._digest = assignment.digest != self._digest, assignment.digest

@@ -71,7 +71,9 @@ def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permiss
         "checks": checks,
         "endpoints": endpoints,
         "path_hops": (*builder.settings.get("path_hops", ()), *hops),
-        "inventory": Inventory(services, locations=(location,), joined=(location,), digests={location: digest}),
+        "inventory": Inventory(
+            services, locations=(location,), joined=(location,), digests={location: digest}, is_private=share.is_private
+        ),
     }
     return AppliedAssignment(CanarySection.model_construct(**builder.settings | own), tuple(builder.unusable))
 

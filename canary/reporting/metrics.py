@@ -6,7 +6,7 @@ Probe metrics are kept per *cell*: a combination of endpoint, operation and conn
 from collections import Counter as Sum
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 
-from prometheus_client import CollectorRegistry, Counter, Gauge
+from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
 from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
@@ -19,6 +19,8 @@ from fivenines_core.wire.observation import Level
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 _CELL_LABELS = ("endpoint", "operation", "connection")
+_NAMING_LABELS = frozenset({"endpoint", "table"})
+"""The labels whose values say what is monitored."""
 _LATENCY_BOUNDS_SECONDS = tuple(bound / 1000 for bound in LATENCY_BOUNDS_MS)
 _LATENESS_SECONDS = (0.001, 0.002, 0.005, 0.01, 0.05, 0.25, 1.0)
 
@@ -87,6 +89,19 @@ def _add_histogram(family: HistogramMetricFamily, labels: tuple[str, ...], histo
     family.add_metric(labels, list(zip(bounds, histogram.cumulative(), strict=True)), histogram.seconds)
 
 
+class _WithoutNames(Collector):
+    """The metrics of a registry that are only about the canary itself."""
+
+    def __init__(self, registry: CollectorRegistry) -> None:
+        self._registry = registry
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the current metrics to prometheus_client."""
+        for metric in self._registry.collect():
+            if all(_NAMING_LABELS.isdisjoint(sample.labels) for sample in metric.samples):
+                yield metric
+
+
 class Metrics:
     """All metrics of one process. Metric names are defined only in this module."""
 
@@ -122,6 +137,10 @@ class Metrics:
             registry=registry,
         )
         self.refused = Counter("canary_admin_refused", "Refused admin requests", ("reason",), registry=registry)
+
+    def page(self, *, with_names: bool) -> bytes:
+        """Return the body of ``/metrics``, with or without the series that name a check or a table."""
+        return generate_latest(self.registry if with_names else _WithoutNames(self.registry))
 
     def stats_for(self, cell: Cell, level: Level = Level.ATTEMPT) -> ProbeStats:
         """Return the counters of a cell at a level: scheduled attempts, complete SDK calls or confirmations."""

@@ -6,13 +6,13 @@ from collections.abc import Callable
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
-from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
+from prometheus_client import CONTENT_TYPE_LATEST
 from pydantic import ValidationError
 
 from canary.client.faults import Fault, Installation
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
-from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.access import AccessPolicy, Token, presented_token
 from fivenines_core.io.listener import ListenerOptions, listening
 from fivenines_core.io.responses import RequestRejected
 
@@ -33,6 +33,8 @@ class AdminServer:
         metrics: Metrics,
         config: CanaryConfig,
         not_ready_reason: Callable[[], str | None],
+        *,
+        is_private: Callable[[], bool],
     ) -> None:
         self._faults = faults
         self._hosts = hosts
@@ -45,6 +47,7 @@ class AdminServer:
         self._access.load()
         self._fault_access = AccessPolicy(admin, admin if admin.file else read)
         self._not_ready_reason = not_ready_reason
+        self._is_private = is_private
 
     async def run(self, host: str, port: int, started: Callable[[], None]) -> None:
         """Serve until cancelled."""
@@ -75,12 +78,21 @@ class AdminServer:
         self._metrics.refused.labels(reason).inc()
         return web.json_response({"error": text}, status=status)
 
-    async def _ready(self, _: web.Request) -> web.Response:
+    def _may_see_names(self, request: web.Request) -> bool:
+        """Return whether a reader may learn what is monitored. A private console's canary may have no read token."""
+        if not self._is_private():
+            return True
+        token = presented_token(request)
+        return self._access.read.matches(token) or self._access.write.matches(token)
+
+    async def _ready(self, request: web.Request) -> web.Response:
         reason = self._not_ready_reason()
+        if reason and not self._may_see_names(request):
+            reason = "still starting; send the token of canary.read_token_file for the details"
         return web.json_response({"ready": reason is None, "reason": reason}, status=503 if reason else 200)
 
-    async def _show_metrics(self, _: web.Request) -> web.Response:
-        page = generate_latest(self._metrics.registry)
+    async def _show_metrics(self, request: web.Request) -> web.Response:
+        page = self._metrics.page(with_names=self._may_see_names(request))
         return web.Response(body=page, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
     async def _echo(self, _: web.Request) -> web.Response:

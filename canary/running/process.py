@@ -97,7 +97,14 @@ async def run(
         )
         with contextlib.closing(Zone(config, zone, surroundings)) as running:
             names, listening = frozenset(host.host.name for host in running.hosts), asyncio.Event()
-            admin = AdminServer(ports.faults, names, metrics, config, running.not_ready_reason)
+            admin = AdminServer(
+                ports.faults,
+                names,
+                metrics,
+                config,
+                running.not_ready_reason,
+                is_private=lambda: live.current.inventory.is_private,
+            )
             async with asyncio.TaskGroup() as group:
                 host, port = config.admin_host, config.admin_port(zone)
                 group.create_task(ports.serve(admin, host, port, listening.set))

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, field_validator
 from pydantic.json_schema import SkipJsonSchema
@@ -28,8 +28,9 @@ class ProxyLogin(Frozen):
     user_header: str = Field(
         pattern="^[A-Za-z0-9-]+$", description="The header with the user's name, such as X-Forwarded-Email."
     )
-    groups_header: str | None = Field(
-        None, pattern="^[A-Za-z0-9-]+$", description="The header with the user's groups, separated by commas."
+    groups_header: str | None = Field(None, pattern="^[A-Za-z0-9-]+$", description="The header with the user's groups.")
+    groups_separator: Literal[",", "|", ";", " "] | None = Field(
+        None, description="The sign between two groups. By default it is a comma, and in X-authentik-groups also |."
     )
     trusted_proxies: tuple[IPvAnyNetwork, ...] = Field(
         min_length=1, description="The addresses or networks from which these headers count."
@@ -43,6 +44,18 @@ class ProxyLogin(Frozen):
     @classmethod
     def _accept_one(cls, value: object) -> object:
         return [value] if isinstance(value, str) else value
+
+    def groups_in(self, header: str) -> list[str]:
+        """Return the groups in a value of ``groups_header``.
+
+        The separator is never guessed from the value, or a group named ``former|on-call`` would pass for ``on-call``.
+        """
+        if self.groups_separator:
+            return header.split(self.groups_separator)
+        groups = header.split(",")
+        if (self.groups_header or "").lower() == "x-authentik-groups":
+            groups += header.split("|")
+        return groups
 
 
 class ConsoleConfig(Frozen):
@@ -74,6 +87,8 @@ class ConsoleConfig(Frozen):
     status_logo_file: Annotated[Path, File.LOGO] | None = Field(
         None, description="A logo for the /status page: a PNG, JPEG, WebP or SVG file of up to 1 MB."
     )
+    proxy_url: SkipJsonSchema[Url | None] = None
+    """The address at which browsers reach the console, if not its own. It is derived from ``cfa.console_url``."""
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of
-from dashboards.console.visitors import Visitors, check_origin
+from dashboards.console.visitors import Visitors
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.wire.people import LinkedPage, LinkRequest, SignIn
 
@@ -40,7 +40,7 @@ class LinkPages:
         body = LinkRequest(request.match_info["link"], request.method == "POST")
         try:
             if body.confirm:
-                check_origin(request)
+                self._visitors.check_origin(request)
             return await (self._acknowledge if request.match_info["kind"] == "ack" else self._sign_in)(request, body)
         except RequestRejected as refused:
             return self.page(request, "This link cannot be used", refused.detail, refused.status)
@@ -69,7 +69,7 @@ class LinkPages:
         return json_response({"user": user, "can_sign_out": bool(user and has_session)})
 
     async def _sign_out(self, request: web.Request) -> web.Response:
-        check_origin(request)
+        self._visitors.check_origin(request)
         reply = await self._engine.send_action("DELETE", "/v1/session", None, self._visitors.session_of(request))
         if reply.status != 200:
             raise Unavailable("The session could not be ended")

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 from aiohttp import web
+from yarl import URL
 
 from dashboards.config import ConsoleConfig
 from dashboards.console.engine_client import AlarmEngineClient
@@ -55,7 +56,8 @@ class Visitors:
         name, *others = request.headers.getall(login.user_header)
         if others or not name.isprintable():
             raise RequestRejected(403, "untrusted_proxy", f"the proxy must replace {login.user_header} with one name")
-        groups = ",".join(request.headers.getall(login.groups_header or "", ())).split(",")
+        headers = request.headers.getall(login.groups_header or "", ())
+        groups = [group for header in headers for group in login.groups_in(header)]
         own = {each.strip().lower() for each in (name, *groups)} - {""}
         return User(name, "viewer" if own.isdisjoint(map(str.lower, login.operators)) else "operator") if name else None
 
@@ -88,6 +90,10 @@ class Visitors:
         is_usable = config.private and token and token.isprintable()
         return bool(await self.signed_in(request) or (is_usable and await self._ask(f"Bearer {token}")))
 
+    def check_origin(self, request: web.Request) -> None:
+        """Reject a write from a page that is not this console's."""
+        check_origin(request, self._config.proxy_url)
+
     async def operator(self, request: web.Request) -> tuple[str, str]:
         """Return the ``Authorization`` for an action, and the verified name; the holder of the token types one.
 
@@ -96,7 +102,7 @@ class Visitors:
         proxied, header = self.proxy_user(request), request.headers.get("Authorization", "")
         has_token = header.lower().startswith("bearer ") and header.isprintable() and not proxied
         if "Sec-Fetch-Site" in request.headers or not has_token:
-            check_origin(request)
+            self.check_origin(request)
         if has_token:
             return header, ""
         if (user := await self.signed_in(request)) is None:
@@ -118,12 +124,24 @@ def _bearer(setting: str, file: Path | None) -> str:
     raise RequestRejected(503, "token_unreadable", f"{setting} must hold the operator's token")
 
 
-def check_origin(request: web.Request) -> None:
+def check_origin(request: web.Request, proxy_url: str | None = None) -> None:
     """Reject a write from another site's page. Browsers send ``Sec-Fetch-Site`` only over HTTPS and on loopback."""
-    site, origin = request.headers.get("Sec-Fetch-Site"), request.headers.get("Origin")
-    is_own_host = origin is None or origin.partition("//")[2] in (request.host, request.headers.get("X-Forwarded-Host"))
-    if not (site == "same-origin" if site else is_own_host):
-        raise RequestRejected(403, "not_from_here", "other sites may not write; a proxy must pass the Host header on")
+    site = request.headers.get("Sec-Fetch-Site")
+    is_own_page = site == "same-origin" if site else _has_own_origin(request, proxy_url)
+    if not is_own_page:
+        detail = "other sites may not write; behind a proxy, set cfa.console_url to the address in the browser"
+        raise RequestRejected(403, "not_from_here", detail)
+
+
+def _has_own_origin(request: web.Request, proxy_url: str | None) -> bool:
+    origin = request.headers.get("Origin")
+    if origin is None or origin.partition("//")[2] in (request.host, request.headers.get("X-Forwarded-Host")):
+        return True
+    # Many proxies replace Host, or drop its port.
+    try:
+        return proxy_url is not None and origin == str(URL(proxy_url).origin())
+    except ValueError:
+        return False
 
 
 def _section(request: web.Request) -> str:

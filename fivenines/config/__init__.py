@@ -50,6 +50,7 @@ from fivenines_core.io.validation_errors import explain_errors, format_error_lis
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import with_units
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import Folder, Holds, Host, NeededBy, Reload, TokenFile, Url
@@ -143,11 +144,18 @@ class Config(Watched):
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)
+        inventory = replace(inventory, is_private=self.console.private)
         shares = self.shares(inventory)
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
-        return self.model_copy(update=sections).with_status_pages(inventory.renames)
+        console = self.console.model_copy(update={"proxy_url": self._console_proxy_url()})
+        return self.model_copy(update={**sections, "console": console}).with_status_pages(inventory.renames)
+
+    def _console_proxy_url(self) -> str | None:
+        """Return ``cfa.console_url`` unless it is a default. On a visitor's machine, loopback is some other site."""
+        defaults = (CfaConfig.model_fields["console_url"].default, listener_url(self.console.host, self.console.port))
+        return None if self.cfa.console_url in defaults else self.cfa.console_url
 
     def with_status_pages(self, renames: Renames) -> Self:
         """Return a copy in which the console and the alarm engine have the status pages, and the collector their parts."""

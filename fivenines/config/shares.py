@@ -81,6 +81,7 @@ class Shares:
             endpoints={part.target.name: part.sent if withhold else part.whole for part in endpoints},
             services=self._timings(part.target.service or part.target.name for part in checks),
             zones=self._zones([*checks, *endpoints]),
+            is_private=self._inventory.is_private,
         )
 
     def digest(self, location: str) -> str:

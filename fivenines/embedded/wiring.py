@@ -39,6 +39,7 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
         config.collector, {"data_dir": state_dir / "collector", "token_file": secrets / "collector_token"}
     )
     collector_url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
+    cfa = with_read_token(config, state_dir).cfa
     canary = fill_defaults(
         config.canary,
         {
@@ -46,11 +47,12 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
             "collector_token_file": collector.token_file,
             "spool": fill_defaults(config.canary.spool, {"dir": state_dir / "canary"}),
             "admin_token_file": secrets / "admin_token",
+            "read_token_file": cfa.read_token_file if config.console.private else None,
         },
     )
     rare_operations = _rare_operations(canary)
     cfa = fill_defaults(
-        with_read_token(config, state_dir).cfa,
+        cfa,
         {
             "matrix_cells": _required_cells(canary, rare_operations) if config.services else 0,
             "collector": collector_url,

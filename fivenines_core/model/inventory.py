@@ -104,6 +104,8 @@ class Inventory:
     destinations: Mapping[str, str] = field(default_factory=dict)
     store_probes_per_second: float = 0.0
     """The rate of the planned probes of the tables that belong to no service, from all locations together."""
+    is_private: bool = False
+    """True if the console is private, so that no port may name a service to a reader without a token."""
 
     def has_traffic_alert(self, name: str | None) -> bool:
         """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""
