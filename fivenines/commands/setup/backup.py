@@ -14,8 +14,8 @@ from collector.gateway.folder import GatewayFolder
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import Layout, find_config_files, find_layout
 from fivenines.backup.manifest import GATEWAY, STATE, BackupError, InvalidArchive
-from fivenines.backup.restore import Restored, restore_state, stopped
-from fivenines.backup.restore_config import plan_config, write_files
+from fivenines.backup.restore import PartlyRestored, Restored, restore_state, stopped
+from fivenines.backup.restore_config import ConfigRestore
 from fivenines.backup.scratch import format_size, scratch_folder
 from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
 from fivenines.backup.verify import Verified, unpack_and_verify
@@ -110,7 +110,10 @@ def restore(
     lines += _people_brought_back(restored)
     given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
     options = "".join(f" {name} {value}" for name, value in given.items() if value)
-    lines += [f"Make sure that the original is stopped, then run: fivenines up{options}"] if layout.run_by_up else []
+    if layout.run_by_up:
+        lines.append(f"Make sure that the original is stopped, then run: fivenines up{options}")
+    else:
+        lines.append("Make sure that the original is stopped, then start this machine's components.")
     result = _describe(address, verified) | {"state_dir": layout.state_dir, "set_aside": restored.set_aside}
     result["notes"] = notes
     result["users"] = [{"name": user, "role": role} for user, role in restored.roles_by_user.items()]
@@ -124,25 +127,25 @@ def _restore(
     """Restore the missing configuration files first, because they say where the state belongs."""
     manifest = verified.manifest
     main = path or default_file() or DEFAULT_FILES[0]
-    plan = plan_config(manifest, unpacked, main)
+    files = ConfigRestore(manifest, unpacked, main)
     try:
-        write_files(plan.missing)
+        files.create_missing()
         purpose = Purpose((), lambda _: saved_variables(unpacked / STATE))
         config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
-    except ConfigError as error:
-        write_files(plan.differing)
-        lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
-        raise BackupError("\n".join([*lines, *plan.notes])) from error
-    layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
-    try:
+        layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
         with stopped(layout):
             restored = restore_state(unpacked, layout, force=force)
-    except BackupError:
-        for created in plan.missing:
-            created.unlink()
+    except ConfigError as error:
+        lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
+        lines += [f"{created} was created from the backup" for created in files.created]
+        lines += files.save_unused(_restore_scratch_parent(path, state_dir))
+        raise BackupError("\n".join(lines)) from error
+    except PartlyRestored:
+        raise  # the created files stay with the state that they describe
+    except (BackupError, OSError):
+        files.remove_created()
         raise
-    write_files(plan.differing)
-    return layout, restored, [*plan.notes, *_missing_here(config)]
+    return layout, restored, [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]
 
 
 def _people_brought_back(restored: Restored) -> Iterator[str]:
