@@ -14,10 +14,10 @@ import msgspec
 from cfa.config.destinations import Access, checked_url
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import describe, refusal
-from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
+from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.masking import without_secrets
 
 CONNECT_SECONDS = 5.0
