@@ -4,8 +4,8 @@ name: CI
 on:
   push:
     branches: [main]
-    tags: ["v*"]
   pull_request:
+  workflow_call:  # release.yml runs it for a tag
 
 permissions:
   contents: read
@@ -34,7 +34,7 @@ jobs:
         with:
           fetch-depth: 0  # the upgrade tests run earlier releases
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - uses: actions/setup-node@v6
@@ -51,3 +51,5 @@ jobs:
           persist-credentials: false
       - run: docker build --file deploy/Dockerfile --tag fivenines .
       - run: docker run --rm fivenines --version
+      - run: docker build --file deploy/Dockerfile --target canary --tag fivenines-canary .
+      - run: docker run --rm fivenines-canary --version

@@ -6,6 +6,9 @@ services:
 notify:
   - webhook: https://hooks.example/pages             # change: where pages go (docs/guide/delivery.md)
 
+backup: /var/backups/fivenines                       # daily, into the volume `backups`
+# gateway: {url: "https://mon.example.org:8443"}     # this machine's address, for canaries on other machines
+
 console:
   host: 0.0.0.0                                      # compose.yaml publishes it on 127.0.0.1 only
 collector:
