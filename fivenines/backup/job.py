@@ -1,4 +1,4 @@
-"""Take one scheduled backup and delete the expired ones, as a low-priority child process of ``up`` (shell).
+"""Take one scheduled backup and delete the expired ones, as a low-priority child process (shell).
 
 It reads its arguments pickled from standard input, and prints an :class:`~fivenines.backup.schedule.Outcome`.
 """
@@ -14,7 +14,7 @@ from fivenines.backup.layout import ConfigFiles, Layout
 from fivenines.backup.manifest import BackupError
 from fivenines.backup.naming import expired
 from fivenines.backup.schedule import Outcome
-from fivenines.backup.storage import open_storage
+from fivenines.backup.storage import UnconfirmedBackup, open_storage
 from fivenines.config.backup import BackupConfig
 
 
@@ -23,6 +23,8 @@ def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: 
     try:
         storage = open_storage(settings.to, settings.endpoint_url, settings.region)
         created = create_backup(layout, config_files, storage, scheduled=True)
+    except UnconfirmedBackup as error:
+        return Outcome(problem=str(error))
     except (BackupError, OSError, ValueError) as error:
         return Outcome(problem=f"no backup to {settings.to}: {error}")
     address = storage.address(created.name)

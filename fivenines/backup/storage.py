@@ -14,6 +14,10 @@ from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
+class UnconfirmedBackup(BackupError):
+    """An archive was stored, but is not known to be safe there."""
+
+
 class Storage(Protocol):
     """A flat collection of archives."""
 
@@ -58,7 +62,10 @@ class Folder(Storage):
     def put(self, archive: Path, name: str) -> None:
         """Rename the archive into place."""
         archive.replace(self._path / name)
-        sync_folder(self._path)
+        try:
+            sync_folder(self._path)
+        except OSError as error:
+            raise UnconfirmedBackup(f"{self.address(name)} was written, but may not be on disk: {error}") from error
 
     def fetch(self, name: str, scratch: Path) -> Path:  # noqa: ARG002 -- only a bucket needs it
         """Return the archive's own path."""
@@ -95,9 +102,12 @@ class Bucket(Storage):
             while chunk := file.read(CHUNK_BYTES):
                 sent.update(chunk)
                 upload.write(chunk)
-        with self._filesystem.open_input_stream(key, compression=None) as download:
-            while chunk := download.read(8 * CHUNK_BYTES):
-                stored.update(chunk)
+        try:
+            with self._filesystem.open_input_stream(key, compression=None) as download:
+                while chunk := download.read(8 * CHUNK_BYTES):
+                    stored.update(chunk)
+        except OSError as error:
+            raise UnconfirmedBackup(f"{self.address(name)} was uploaded, but cannot be read back: {error}") from error
         if stored.digest() != sent.digest():
             with contextlib.suppress(OSError):
                 self.delete(name)
