@@ -1,0 +1,19 @@
+{{- /* There are two Services, so that opening one port to the outside does not open the other. */}}
+{{- range $name, $port := dict "console" 8080 "gateway" 8443 }}
+{{- $service := (get $.Values $name).service }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "fivenines.metadata" (list $ $name) | nindent 2 }}
+  {{- with $service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $service.type }}
+  selector:
+    {{- include "fivenines.selector" $ | nindent 4 }}
+    app.kubernetes.io/component: centre
+  ports:
+    - {name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }}}
+{{- end }}
