@@ -31,15 +31,18 @@ spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}   # change
       terminationGracePeriodSeconds: 30
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
          sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az1, --config, /etc/fivenines/fivenines.yaml]
+          envFrom: [{secretRef: {name: variables, optional: true}}]
           ports: [{name: admin, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: admin}, timeoutSeconds: 5, failureThreshold: 12}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -78,15 +81,18 @@ spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1b}   # change
       terminationGracePeriodSeconds: 30
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
          sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az2, --config, /etc/fivenines/fivenines.yaml]
+          envFrom: [{secretRef: {name: variables, optional: true}}]
           ports: [{name: admin, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: admin}, timeoutSeconds: 5, failureThreshold: 12}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -125,15 +131,18 @@ spec:
       nodeSelector: {topology.kubernetes.io/zone: eu-west-1c}   # change
       terminationGracePeriodSeconds: 30
       securityContext:
-        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault},
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
          sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
           imagePullPolicy: IfNotPresent
           args: [canary, run, --zone, az3, --config, /etc/fivenines/fivenines.yaml]
+          envFrom: [{secretRef: {name: variables, optional: true}}]
           ports: [{name: admin, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 2, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: admin}, timeoutSeconds: 5, failureThreshold: 12}
           resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

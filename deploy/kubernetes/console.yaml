@@ -22,8 +22,11 @@ spec:
           image: fivenines   # change: the image in your registry, with its tag
           imagePullPolicy: IfNotPresent
           args: [console, run, --config, /etc/fivenines/fivenines.yaml]
+          envFrom: [{secretRef: {name: variables, optional: true}}]
           ports: [{name: http, containerPort: 8080}]
+          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 5, failureThreshold: 12}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: config, mountPath: /etc/fivenines}

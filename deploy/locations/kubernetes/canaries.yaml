@@ -31,21 +31,25 @@ spec:
         - name: canary
           image: fivenines
           args: [join]
+          envFrom: [{secretRef: {name: canary-variables, optional: true}}]
           env:
             - {name: FIVENINES_URL, value: "https://centre:8443"}
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
           livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: token, mountPath: /etc/fivenines, readOnly: true}
+            - {name: secret-files, mountPath: /etc/fivenines-secrets, readOnly: true}
             - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: token, secret: {secretName: token-az1, defaultMode: 0440}}
+        - {name: secret-files, secret: {secretName: canary-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata: {name: state}
@@ -73,21 +77,25 @@ spec:
         - name: canary
           image: fivenines
           args: [join]
+          envFrom: [{secretRef: {name: canary-variables, optional: true}}]
           env:
             - {name: FIVENINES_URL, value: "https://centre:8443"}
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
           livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: token, mountPath: /etc/fivenines, readOnly: true}
+            - {name: secret-files, mountPath: /etc/fivenines-secrets, readOnly: true}
             - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: token, secret: {secretName: token-az2, defaultMode: 0440}}
+        - {name: secret-files, secret: {secretName: canary-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata: {name: state}
@@ -115,21 +123,25 @@ spec:
         - name: canary
           image: fivenines
           args: [join]
+          envFrom: [{secretRef: {name: canary-variables, optional: true}}]
           env:
             - {name: FIVENINES_URL, value: "https://centre:8443"}
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
             - {name: FIVENINES_HEALTH_PORT, value: "8091"}
           ports: [{name: health, containerPort: 8091}]
+          startupProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: health}, periodSeconds: 5, timeoutSeconds: 5}
           livenessProbe: {httpGet: {path: /healthz, port: health}, timeoutSeconds: 5, failureThreshold: 6}
           resources: {requests: {cpu: 100m, memory: 96Mi}, limits: {memory: 512Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: token, mountPath: /etc/fivenines, readOnly: true}
+            - {name: secret-files, mountPath: /etc/fivenines-secrets, readOnly: true}
             - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: token, secret: {secretName: token-az3, defaultMode: 0440}}
+        - {name: secret-files, secret: {secretName: canary-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata: {name: state}

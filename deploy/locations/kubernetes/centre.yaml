@@ -1,7 +1,10 @@
 # The centre. Its volume holds the results, the incidents, the locations and the certificate that their tokens pin.
 apiVersion: v1
-kind: Namespace
-metadata: {name: fivenines}
+kind: Service   # for people, status pages and the pings of jobs
+metadata: {name: centre-console}
+spec:
+  selector: {app: centre}
+  ports: [{name: console, port: 8080, targetPort: console}]
 ---
 apiVersion: v1
 kind: Service   # for canaries outside the cluster, add `type: LoadBalancer`
@@ -31,17 +34,23 @@ spec:
         - name: centre
           image: fivenines
           args: [up, --auto-reload, --listen, "0.0.0.0:8443"]
+          envFrom: [{secretRef: {name: centre-variables, optional: true}}]
           workingDir: /etc/fivenines
-          ports: [{name: canaries, containerPort: 8443}]
+          ports: [{name: canaries, containerPort: 8443}, {name: console, containerPort: 8080}]
+          # A start may take an hour, because the first after an upgrade may convert stored data.
+          startupProbe: {httpGet: {path: /healthz, port: canaries, scheme: HTTPS}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           readinessProbe: {httpGet: {path: /healthz, port: canaries, scheme: HTTPS}, periodSeconds: 2, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /healthz, port: canaries, scheme: HTTPS}, timeoutSeconds: 5, failureThreshold: 12}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: config, mountPath: /etc/fivenines}   # no subPath: such a mount never gets a change
+            - {name: secret-files, mountPath: /etc/fivenines-secrets, readOnly: true}
             - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: config, configMap: {name: centre}}
+        - {name: secret-files, secret: {secretName: centre-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata: {name: state}

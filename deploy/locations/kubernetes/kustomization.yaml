@@ -1,4 +1,5 @@
-# A centre, and a joined canary in each zone. docs/guide/locations.md has the commands.
+# A centre, and a joined canary in each zone. docs/guide/kubernetes.md has the commands.
+# The Namespace is not among the resources, because deleting it would delete every volume.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: fivenines

@@ -1,0 +1,30 @@
+# Replaces the stopped centre's state with its newest backup (docs/guide/kubernetes.md). It is no part of the kustomization.
+apiVersion: batch/v1
+kind: Job
+metadata: {name: restore-centre, namespace: fivenines}
+spec:
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      securityContext:
+        {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: restore
+          image: fivenines   # change: the image in your registry, with its tag
+          imagePullPolicy: IfNotPresent
+          args: [restore, --force]
+          workingDir: /etc/fivenines
+          envFrom: [{secretRef: {name: centre-variables, optional: true}}]
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/fivenines}
+            - {name: secrets, mountPath: /etc/fivenines-secrets}
+            - {name: state, mountPath: /var/lib/fivenines}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: config, configMap: {name: centre}}
+        - {name: secrets, secret: {secretName: centre-files, optional: true, defaultMode: 0440}}
+        - {name: state, persistentVolumeClaim: {claimName: state-centre-0}}
+        - {name: tmp, emptyDir: {}}
