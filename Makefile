@@ -47,7 +47,7 @@ wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed
 prove: .venv/dev.ok  ## all proofs; skips the parts that have passed on this source, and ends with a table
 	@exec $(BIN)/python -m tests.prove
 
-prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments, traffic or stack
+prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments, installations, traffic or stack
 	@exec $(BIN)/python -m tests.prove $*
 
 simulate: .venv/dev.ok  ## simulate the store under faults for SEEDS=100 seeds, each twice, and check every invariant
@@ -83,6 +83,7 @@ lock:  ## update the pinned dependencies in requirements/
 	@# What runs is what was tested: the same versions.
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/run.txt
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra apprise --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
+	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt requirements/canary.in --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/canary.txt
 	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/docs.txt
 
 clean:  ## remove the virtual environment, the built manual and the embedded stack's state

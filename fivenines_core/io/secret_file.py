@@ -8,6 +8,8 @@ from fivenines_core.io.encodings import decode_text
 from fivenines_core.io.reloading import ReloadingValue
 
 MAX_BYTES = 65_536
+COPY_SUFFIXES = ("~", ".from-backup")
+"""Editors and ``fivenines restore`` leave such copies beside a file."""
 
 
 def read_secret(file: Path) -> str:
@@ -15,7 +17,7 @@ def read_secret(file: Path) -> str:
 
     Raises ``OSError`` or ``ValueError`` if the file has never been usable.
     """
-    return _reloading_reader(_load_secret, file)()
+    return _reloading_reader(load_secret, file)()
 
 
 def read_token(file: Path) -> str:
@@ -28,7 +30,18 @@ def _reloading_reader(read: Callable[[Path], str], file: Path) -> ReloadingValue
     return ReloadingValue(partial(read, file), file)
 
 
-def _load_secret(file: Path) -> str:
+def files_in(folder: Path) -> list[Path]:
+    """Return a folder's secrets, without copies, subfolders and the hidden entries of a Kubernetes volume."""
+    try:
+        paths = sorted(folder.iterdir())
+    except OSError as error:
+        raise type(error)(f"{folder} cannot be read: {error.strerror}; check the path and its permissions") from error
+    visible = [path for path in paths if not path.name.startswith(".")]
+    return [path for path in visible if not path.name.endswith(COPY_SUFFIXES) and not path.is_dir()]
+
+
+def load_secret(file: Path) -> str:
+    """Return the secret that the file holds now. Raises ``OSError`` or ``ValueError``."""
     try:
         with file.open("rb") as opened:
             data = opened.read(MAX_BYTES + 1)
@@ -43,7 +56,7 @@ def _load_secret(file: Path) -> str:
 
 
 def _load_token(file: Path) -> str:
-    token = _load_secret(file).strip()
+    token = load_secret(file).strip()
     if not token.isprintable():
         raise ValueError(f"{file} has several lines or invisible characters; write the secret alone into it")
     return token
