@@ -24,7 +24,6 @@ ROOT = Path(__file__).resolve().parents[2]
 DOMAIN = "example.org"
 
 STAND_INS = r"""
-make() { ln -sfn "$VENV" .venv; }
 as_user() {
     local as="setpriv --reuid $1 --regid $2 --clear-groups"
     # The checkout under test may be in a private folder.
@@ -43,24 +42,21 @@ with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, open(sys.argv[
         print(unit.pid, file=file)
     assert manager.recv(100) == b"READY=1"
 '
-systemctl() {  # runs the unit's own command line as the unit's user
-    for unit in "$@"; do
+systemctl() {  # runs the unit's own command line as the unit's user; tests/deployed has a real systemd
+    units=${*:2}
+    if [ "$1" = enable ]; then
+        echo $units >> "$OWN/enabled"
+        [ "$2" = --now ] || return 0
+    fi
+    [[ $units != *'fivenines-*' ]] || units=$(cat "$OWN/enabled")
+    for unit in $units; do
         [[ $unit == fivenines* ]] || continue
         value() { sed -n "s/%i/${unit#*@}/; s/^$1=//p" "/etc/systemd/system/${unit/@*/@}.service"; }
         user=$(value User)
-        [ "$(value DynamicUser)" != yes ] || user=nobody
         as="env -C $(value WorkingDirectory) $(value EnvironmentFile | sed s/^-// | xargs -r cat 2> /dev/null || true) $(as_user $user $(id -g $user))"
         install -d -o $user -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
         case $1 in
-            stop | restart)
-                kill $(cat "$OWN/$unit.pid")
-                while grep -qs 'State:.[^Z]' /proc/$(cat "$OWN/$unit.pid")/status; do sleep 0.1; done ;;&
-            enable | start | restart)
-                if [ "$(value Type)" = notify ]; then
-                    python -c "$START_AND_WAIT_FOR_READY" "$OWN/$unit" $as $(value ExecStart)
-                else
-                    $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid"
-                fi ;;
+            enable | start) python -c "$START_AND_WAIT_FOR_READY" "$OWN/$unit" $as $(value ExecStart) ;;
             reload) MAINPID=$(cat "$OWN/$unit.pid") $as sh -c "$(value ExecReload)" ;;
         esac
     done
@@ -194,7 +190,12 @@ def triggers(world: Machine, severity: str) -> list[dict[str, Any]]:
 
 def blocks(page: str, heading: str, language: str = "sh") -> list[str]:
     """Return the code blocks of one section of a page in docs/."""
-    section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return blocks_in((ROOT / "docs" / page).read_text(), heading, language)
+
+
+def blocks_in(text: str, heading: str, language: str = "sh") -> list[str]:
+    """Return the code blocks of one section of a page's text."""
+    section = text.split(f"\n## {heading}\n")[1].split("\n## ", maxsplit=1)[0]
     return re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)
 
 
