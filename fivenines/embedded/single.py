@@ -1,18 +1,21 @@
 """Run one component alone in its process, with reload support, for ``fivenines COMPONENT run`` (shell)."""
 
 import asyncio
+import contextlib
 
 from prometheus_client import disable_created_metrics
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.config.check_names import renamed_check_problems
+from fivenines.embedded.backups import taking_backups
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
+from fivenines.embedded.supervision import Supervision
 from fivenines_core.model.listening import ListenAddress
 
 
@@ -24,6 +27,8 @@ class _SingleComponent(ComponentTasks):
         self.name = "-".join(filter(None, (kind, region, zone)))
         self._kind, self._region = kind, region
         self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
+        self.takes_backups = kind == "collector"
+        self.followed = ("backup",) if self.takes_backups else ()
 
     def resolve(self, config: Config) -> Config:
         return config
@@ -60,7 +65,10 @@ def serve(
 
     async def main() -> None:
         reloader.catch_sighup()
-        async with _SingleComponent(kind, zone, region, listen).running(reloader):
+        runner = _SingleComponent(kind, zone, region, listen)
+        supervision = Supervision(runner.name, reloader.config.state_dir)
+        backups = taking_backups(reloader, run_by_up=False) if runner.takes_backups else contextlib.nullcontext()
+        async with runner.running(reloader), backups, supervision.started():
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
