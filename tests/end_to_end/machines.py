@@ -202,6 +202,6 @@ def blocks_in(text: str, heading: str, language: str = "sh") -> list[str]:
 def copy_deploy(folder: Path) -> Path:
     """Copy deploy/ into a folder, with the examples' service and webhook on plain HTTP."""
     copy = shutil.copytree(ROOT / "deploy", folder / "deploy", ignore=shutil.ignore_patterns("secrets"))
-    for file in copy.rglob("*.yaml"):
+    for file in filter(Path.is_file, copy.rglob("*.yaml")):
         file.write_text(re.sub(r"https://(shop|hooks)\.example", r"http://\1.example", file.read_text()))
     return copy
