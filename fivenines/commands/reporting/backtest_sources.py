@@ -15,12 +15,13 @@ import aiohttp
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.feeds.collector_client import CollectorClient, bearer_header
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap
 from cfa.feeds.rebuilding import rebuild_interval
 from cfa.incidents.incident import Incident
 from collector.history.reading import History
 from collector.queries.ledger import LedgerReader
+from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import FeedEntry

@@ -59,7 +59,10 @@ def test_every_cost_around_a_pause_of_fivenines_is_the_services_downtime(every, 
 
     def check_cost(sent) -> None:
         if sent.incident.id == story.sent[0].incident.id:  # the pause may have a ticket of its own
-            seconds = (downtime(), downtime() - 0.5)  # a message does not round the running second up
+            seconds = (
+                downtime(),
+                downtime() - 1,
+            )  # the record has whole seconds, and a message never exceeds the outage
             assert any(f": down {duration(each)}; 30 days allow" in story.text(sent) for each in seconds)
 
     def run(seconds: int, *failing: str) -> None:
