@@ -23,9 +23,6 @@ CMD ["--help"]
 FROM common AS package
 WORKDIR /opt/fivenines
 COPY pyproject.toml README.md LICENSE ./
-COPY deploy/systemd deploy/systemd
-COPY deploy/up/fivenines.yaml deploy/up/
-COPY deploy/two-machines.yaml deploy/
 COPY canary canary
 COPY cfa cfa
 COPY cluster cluster
@@ -33,10 +30,18 @@ COPY collector collector
 COPY dashboards dashboards
 COPY fivenines fivenines
 COPY fivenines_core fivenines_core
-RUN python -m pip install --no-cache-dir --no-build-isolation --no-deps --root /package .
+# The wheel includes examples from deploy/, into which you may have written secrets. Empty files stand in for them.
+RUN mkdir -p deploy/systemd deploy/up && touch deploy/up/fivenines.yaml deploy/two-machines.yaml \
+    && python -m pip install --no-cache-dir --no-build-isolation --no-deps --root /package . \
+    && rm -r /package/usr/local/share
+
+# A canary does not run the other parts, so it can do without their bytecode.
+FROM package AS canary-package
+RUN cd /package/usr/local/lib/python*/site-packages \
+    && find cfa cluster collector dashboards fivenines/practice -name '*.pyc' -delete
 
 FROM common AS canary
-COPY --from=package /package/usr/local /usr/local
+COPY --from=canary-package /package/usr/local /usr/local
 USER 10001
 WORKDIR /var/lib/fivenines
 VOLUME /var/lib/fivenines

@@ -12,7 +12,6 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from urllib.parse import quote
 
 import boto3
 import dns.message
@@ -22,7 +21,7 @@ from grpc_health.v1 import health, health_pb2_grpc
 from moto.server import ThreadedMotoServer
 
 from tests.canary.kinds.connecting import issue
-from tests.canary.kinds.servers import PASSWORD, postgres_server, redis_server
+from tests.canary.kinds.servers import postgres_server, redis_server
 
 REDIS_PORT = 6379
 DYNAMODB_PORT = 8000
@@ -88,7 +87,7 @@ def main(folder: Path) -> None:
             "dns": {"url": "dns://shop.example", "server": names, "expect": ["192.0.2.10"]},
             "icmp": {"url": "icmp://127.0.0.1"},
             "grpc": {"url": f"grpc://127.0.0.1:{grpc_port}"},
-            "postgres": {"url": f"postgres://monitor:{quote(PASSWORD, safe='')}@127.0.0.1:{postgres.port}/shop"},
+            "postgres": {"url": f"postgres://monitor:${{DB_PASSWORD}}@127.0.0.1:{postgres.port}/shop"},
             "redis": {"url": f"redis://127.0.0.1:{REDIS_PORT}"},
             "dynamodb": {"dynamodb": _serve_dynamodb(), "signing_region": "us-east-1"},
         }

@@ -2,7 +2,6 @@
 
 import fcntl
 import hashlib
-import os
 import shutil
 import ssl
 import subprocess
@@ -47,4 +46,4 @@ def _bootstrap(folder: Path) -> None:
     subprocess.run(command, check=True)
     for package in (unfinished / "var/cache/apt/archives").glob("*.deb"):
         package.unlink()
-    os.rename(unfinished, folder)
+    unfinished.rename(folder)

@@ -13,6 +13,7 @@ import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
 from canary.kinds.registry import KINDS
+from tests.canary.kinds.servers import PASSWORD
 from tests.dashboards.peers import missing, program
 from tests.deployed import images
 from tests.deployed.engine import builder, engine, wait_for
@@ -115,6 +116,13 @@ def test_the_canarys_image_adds_at_most_120_mb(tmp_path):
     assert canary - base <= 120_000_000
 
 
+def test_no_image_holds_the_examples_into_which_users_write_secrets(tmp_path):
+    search = ["/opt", "/usr/local", "-name", "fivenines.yaml", "-o", "-name", "two-machines.yaml"]
+    with engine(tmp_path, {CENTRE: images.full_image(), CANARY: images.canary_image()}) as host:
+        for image in (CENTRE, CANARY):
+            assert not host.docker("run", "--rm", "--network", "none", "--entrypoint", "find", image, *search)
+
+
 def test_a_read_only_container_pages_reloads_and_restores_after_an_edit(site):
     site.edit(f"{site.shop}/pages", "${HOOK}")
     site.file.with_suffix(".env").write_text(f"HOOK={site.shop}/pages\n")
@@ -179,14 +187,14 @@ def test_a_frozen_canary_and_a_frozen_centre_are_restarted(site):
     freeze_until_restarted(site, CENTRE)
 
 
-def passed_checks(enter):
-    """The names of the checks that have succeeded, from the canary's own metrics."""
+def passed_services(enter):
+    """The services whose checks have succeeded, from the canary's own metrics."""
     metrics = subprocess.check_output([*enter, program("curl"), "-s", "--noproxy", "*", "127.0.0.1:8091/metrics"])
     samples = [sample for family in text_string_to_metric_families(metrics.decode()) for sample in family.samples]
     attempts = [sample for sample in samples if sample.name == "canary_probe_attempts_total" and sample.value]
-    passed = {sample.labels["endpoint"] for sample in attempts if sample.labels["outcome"] == "ok"}
+    passed = {sample.labels["endpoint"] for sample in attempts if sample.labels["outcome"] == "success"}
     print("attempts:", sorted({(sample.labels["endpoint"], sample.labels["outcome"]) for sample in attempts}))
-    return passed
+    return {check.partition("-")[0] for check in passed}
 
 
 def test_the_small_image_runs_every_kind_of_check(site):
@@ -195,9 +203,11 @@ def test_the_small_image_runs_every_kind_of_check(site):
     if os.geteuid() != 0:
         missing("entering a container's network needs root")
     (site.file.parent / "own.py").write_text("async def check(context):\n    return True\n")
+    variables = site.file.with_suffix(".env")
+    variables.write_text(f"DB_PASSWORD={PASSWORD}\nAWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=secret\n")
     site.start()
     site.join(
-        f"--volume {site.file.parent}:/etc/fivenines:ro --env AWS_ACCESS_KEY_ID=a --env AWS_SECRET_ACCESS_KEY=secret",
+        f"--volume {site.file.parent}:/etc/fivenines:ro --env-file {variables}",
         "--allow-command true --allow-python /etc/fivenines/own.py --health-port 127.0.0.1:8091",
     )
     assert "Probe from this machine" in site.host.docker("run", "--rm", CANARY)
@@ -218,4 +228,4 @@ def test_the_small_image_runs_every_kind_of_check(site):
         config = yaml.safe_load(site.file.read_text())
         site.file.write_text(yaml.safe_dump(config | {"services": services}))
         site.follow("Change the configuration")
-        wait_for("every check to pass", lambda: set(services) <= passed_checks(enter), seconds=90)
+        wait_for("every check to pass", lambda: set(services) <= passed_services(enter))
