@@ -2,6 +2,8 @@
 
 The manual's commands use fixed names and ports. podman therefore gets a store and a network namespace of the test's
 own. Docker has only one of each, so tests take turns, and leave alone an engine on which fivenines is installed.
+
+podman 4.3 runs one name server for the whole machine, so only one test at a time can reach containers by name.
 """
 
 import functools
@@ -69,12 +71,15 @@ class Engine:
         return _output(self.call("docker", *arguments))
 
     def inspect(self, container: str) -> dict[str, Any]:
+        """What the engine knows about a container."""
         return json.loads(self.docker("container", "inspect", container))[0]
 
     def logs(self, container: str) -> str:
+        """Both output streams of a container."""
         return self.run(f"docker logs {container} 2>&1")
 
     def is_healthy(self, container: str) -> bool:
+        """Whether a container's own health check passes."""
         if has_docker():
             return self.inspect(container)["State"]["Health"]["Status"] == "healthy"
         # Without systemd, podman schedules no health checks.

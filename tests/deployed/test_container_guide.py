@@ -42,10 +42,12 @@ class Site:
         self.edit("https://hooks.example", self.shop)
 
     def address(self, container):
+        """Where other containers reach this one."""
         (network,) = self.host.inspect(container)["NetworkSettings"]["Networks"].values()
         return network["IPAddress"]
 
     def edit(self, old, new):
+        """Replace a text in the configuration."""
         text = self.file.read_text()
         assert old in text
         self.file.write_text(text.replace(old, new))
@@ -55,10 +57,12 @@ class Site:
         return self.host.run("exec 2>&1\n" + blocks(PAGE, heading)[0])
 
     def start(self, options=""):
+        """Start the centre as the guide does."""
         self.host.run(with_options(blocks(PAGE, "Start")[1], options))
         self.wait_until_healthy(CENTRE)
 
     def join(self, options="", join_options=""):
+        """Add the location az1 and start its canary, as the guide does."""
         section = blocks(PAGE, "Add a canary on another machine")
         add, start, _ = (block.replace("mon.example.org", self.address(CENTRE)) for block in section)
         token = self.host.run(add).splitlines()[-1]
@@ -67,10 +71,12 @@ class Site:
         self.wait_until_connected()
 
     def wait_until_connected(self):
+        """Wait until the canary's status is good."""
         status = blocks(PAGE, "Add a canary on another machine")[2]
         wait_for("the canary to connect", lambda: self.host.call("sh", "-c", status).returncode == 0)
 
     def wait_until_healthy(self, container):
+        """Wait until the image's health check passes."""
         wait_for(f"{container} to be healthy", lambda: self.host.is_healthy(container))
 
     def fivenines(self, command):
@@ -80,6 +86,7 @@ class Site:
         return result.stdout
 
     def notifications(self, kind):
+        """What the webhook has received of this kind."""
         posts = map(json.loads, self.host.docker("logs", SHOP).splitlines())
         return [post for post in posts if post["notify"] == kind]
 
