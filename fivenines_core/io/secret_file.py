@@ -8,6 +8,8 @@ from fivenines_core.io.encodings import decode_text
 from fivenines_core.io.reloading import ReloadingValue
 
 MAX_BYTES = 65_536
+COPY_SUFFIXES = ("~", ".from-backup")
+"""Editors and ``fivenines restore`` leave such copies beside a file."""
 
 
 def read_secret(file: Path) -> str:
@@ -23,18 +25,29 @@ def read_token(file: Path) -> str:
     return _reloading_reader(_load_token, file)()
 
 
+def bearer_header(token_file: Path | None) -> dict[str, str]:
+    """Return the ``Authorization`` header, reading the token file each time so that the token can be rotated.
+
+    Raises ``OSError`` if there is no token yet.
+    """
+    if token_file is None:
+        return {}
+    return {"Authorization": f"Bearer {read_token(token_file)}"}
+
+
 @cache  # exceptions are not cached, so the next call tries again
 def _reloading_reader(read: Callable[[Path], str], file: Path) -> ReloadingValue[str]:
     return ReloadingValue(partial(read, file), file)
 
 
 def files_in(folder: Path) -> list[Path]:
-    """Return a folder's secrets, without the hidden entries of a Kubernetes volume and the copies that editors leave."""
+    """Return a folder's secrets, without copies, subfolders and the hidden entries of a Kubernetes volume."""
     try:
         paths = sorted(folder.iterdir())
     except OSError as error:
         raise type(error)(f"{folder} cannot be read: {error.strerror}; check the path and its permissions") from error
-    return [path for path in paths if not (path.name.startswith(".") or path.name.endswith("~") or path.is_dir())]
+    visible = [path for path in paths if not path.name.startswith(".")]
+    return [path for path in visible if not path.name.endswith(COPY_SUFFIXES) and not path.is_dir()]
 
 
 def load_secret(file: Path) -> str:
