@@ -13,6 +13,7 @@ import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
 from canary.kinds.registry import KINDS
+from tests.canary.kinds.servers import PASSWORD
 from tests.dashboards.peers import missing, program
 from tests.deployed import images
 from tests.deployed.engine import builder, engine, wait_for
@@ -41,10 +42,12 @@ class Site:
         self.edit("https://hooks.example", self.shop)
 
     def address(self, container):
+        """Where other containers reach this one."""
         (network,) = self.host.inspect(container)["NetworkSettings"]["Networks"].values()
         return network["IPAddress"]
 
     def edit(self, old, new):
+        """Replace a text in the configuration."""
         text = self.file.read_text()
         assert old in text
         self.file.write_text(text.replace(old, new))
@@ -54,10 +57,12 @@ class Site:
         return self.host.run("exec 2>&1\n" + blocks(PAGE, heading)[0])
 
     def start(self, options=""):
+        """Start the centre as the guide does."""
         self.host.run(with_options(blocks(PAGE, "Start")[1], options))
         self.wait_until_healthy(CENTRE)
 
     def join(self, options="", join_options=""):
+        """Add the location az1 and start its canary, as the guide does."""
         section = blocks(PAGE, "Add a canary on another machine")
         add, start, _ = (block.replace("mon.example.org", self.address(CENTRE)) for block in section)
         token = self.host.run(add).splitlines()[-1]
@@ -66,10 +71,12 @@ class Site:
         self.wait_until_connected()
 
     def wait_until_connected(self):
+        """Wait until the canary's status is good."""
         status = blocks(PAGE, "Add a canary on another machine")[2]
         wait_for("the canary to connect", lambda: self.host.call("sh", "-c", status).returncode == 0)
 
     def wait_until_healthy(self, container):
+        """Wait until the image's health check passes."""
         wait_for(f"{container} to be healthy", lambda: self.host.is_healthy(container))
 
     def fivenines(self, command):
@@ -79,6 +86,7 @@ class Site:
         return result.stdout
 
     def notifications(self, kind):
+        """What the webhook has received of this kind."""
         posts = map(json.loads, self.host.docker("logs", SHOP).splitlines())
         return [post for post in posts if post["notify"] == kind]
 
@@ -113,6 +121,13 @@ def test_the_canarys_image_adds_at_most_120_mb(tmp_path):
         sizes = host.docker("image", "inspect", "--format", "{{.Size}}", images.base_image(), images.canary_image())
     base, canary = map(int, sizes.split())
     assert canary - base <= 120_000_000
+
+
+def test_no_image_holds_the_examples_into_which_users_write_secrets(tmp_path):
+    search = ["/opt", "/usr/local", "-name", "fivenines.yaml", "-o", "-name", "two-machines.yaml"]
+    with engine(tmp_path, {CENTRE: images.full_image(), CANARY: images.canary_image()}) as host:
+        for image in (CENTRE, CANARY):
+            assert not host.docker("run", "--rm", "--network", "none", "--entrypoint", "find", image, *search)
 
 
 def test_a_read_only_container_pages_reloads_and_restores_after_an_edit(site):
@@ -179,14 +194,14 @@ def test_a_frozen_canary_and_a_frozen_centre_are_restarted(site):
     freeze_until_restarted(site, CENTRE)
 
 
-def passed_checks(enter):
-    """The names of the checks that have succeeded, from the canary's own metrics."""
+def passed_services(enter):
+    """The services whose checks have succeeded, from the canary's own metrics."""
     metrics = subprocess.check_output([*enter, program("curl"), "-s", "--noproxy", "*", "127.0.0.1:8091/metrics"])
     samples = [sample for family in text_string_to_metric_families(metrics.decode()) for sample in family.samples]
     attempts = [sample for sample in samples if sample.name == "canary_probe_attempts_total" and sample.value]
-    passed = {sample.labels["endpoint"] for sample in attempts if sample.labels["outcome"] == "ok"}
+    passed = {sample.labels["endpoint"] for sample in attempts if sample.labels["outcome"] == "success"}
     print("attempts:", sorted({(sample.labels["endpoint"], sample.labels["outcome"]) for sample in attempts}))
-    return passed
+    return {check.partition("-")[0] for check in passed}
 
 
 def test_the_small_image_runs_every_kind_of_check(site):
@@ -195,9 +210,11 @@ def test_the_small_image_runs_every_kind_of_check(site):
     if os.geteuid() != 0:
         missing("entering a container's network needs root")
     (site.file.parent / "own.py").write_text("async def check(context):\n    return True\n")
+    variables = site.file.with_suffix(".env")
+    variables.write_text(f"DB_PASSWORD={PASSWORD}\nAWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=secret\n")
     site.start()
     site.join(
-        f"--volume {site.file.parent}:/etc/fivenines:ro --env AWS_ACCESS_KEY_ID=a --env AWS_SECRET_ACCESS_KEY=secret",
+        f"--volume {site.file.parent}:/etc/fivenines:ro --env-file {variables}",
         "--allow-command true --allow-python /etc/fivenines/own.py --health-port 127.0.0.1:8091",
     )
     assert "Probe from this machine" in site.host.docker("run", "--rm", CANARY)
@@ -218,4 +235,4 @@ def test_the_small_image_runs_every_kind_of_check(site):
         config = yaml.safe_load(site.file.read_text())
         site.file.write_text(yaml.safe_dump(config | {"services": services}))
         site.follow("Change the configuration")
-        wait_for("every check to pass", lambda: set(services) <= passed_checks(enter), seconds=90)
+        wait_for("every check to pass", lambda: set(services) <= passed_services(enter))
