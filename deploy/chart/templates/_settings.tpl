@@ -28,6 +28,7 @@ cfa:
 collector:
   host: {{ quote .Values.listenHost }}
   port: 8081
+  token_file: /var/lib/fivenines/secrets/collector_token   # `up` generates it, but a read token needs it named
   read_token_file: /etc/fivenines-metrics/token
 {{- end }}
 {{- if .Values.backup.enabled }}

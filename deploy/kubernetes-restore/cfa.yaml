@@ -1,7 +1,8 @@
 # Replaces the stopped component's state with its newest backup (docs/guide/kubernetes.md).
+# It lies outside deploy/kubernetes, because tools such as Flux apply everything below a folder.
 apiVersion: batch/v1
 kind: Job
-metadata: {name: restore-collector, namespace: fivenines}
+metadata: {name: restore-cfa, namespace: fivenines}
 spec:
   backoffLimit: 0
   template:
@@ -14,7 +15,7 @@ spec:
         - name: restore
           image: fivenines   # change: the image in your registry, with its tag
           imagePullPolicy: IfNotPresent
-          args: [restore, --force, "s3://BUCKET/collector/"]   # change
+          args: [restore, --force, "s3://BUCKET/cfa/"]   # change
           workingDir: /etc/fivenines
           envFrom: [{secretRef: {name: variables, optional: true}}]
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -26,5 +27,5 @@ spec:
       volumes:
         - {name: config, configMap: {name: fivenines}}
         - {name: secrets, secret: {secretName: fivenines, defaultMode: 0440}}
-        - {name: state, persistentVolumeClaim: {claimName: state-collector-0}}
+        - {name: state, persistentVolumeClaim: {claimName: state-cfa-0}}
         - {name: tmp, emptyDir: {}}
