@@ -10,7 +10,7 @@ import pytest
 from tests.dashboards.peers import program
 
 FOLDER = Path(__file__).resolve().parents[2] / "deploy/systemd"
-OWN_SETTINGS = {"Description", "Documentation", "After", "ExecStart", "RestartSec"}
+OWN_SETTINGS = {"Description", "Documentation", "ExecStart", "RestartSec"}
 # A joined canary has no configuration file, and shares no state with another unit.
 JOINED_SETTINGS = {
     "DynamicUser",
