@@ -343,6 +343,8 @@ gateway:
   url: null
   # Folder for the list of locations and the generated certificate; null: `gateway` in state_dir.
   data_dir: null
+  # A folder with a token file for each declared location (docs/reference/locations.md).
+  tokens_dir: null
   # Your own certificate and key; null: generated.
   certificate_file: null
   key_file: null

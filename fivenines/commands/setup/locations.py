@@ -85,7 +85,8 @@ def add(
     try:
         token = _register(loaded, name, token_file, replace=replace)
     except OSError as error:
-        fail(f"fivenines locations add: {error}")
+        left_behind = f"\n{token_file} may hold a token that is not valid; run this again." if token_file else ""
+        fail(f"fivenines locations add: {error}{left_behind}")
     folder, settings = loaded.gateway_folder, loaded.gateway
     last_address = folder.last_address() if folder.is_listening() or not settings.listen else None
     address = last_address or settings.address
