@@ -30,7 +30,7 @@ class Subscriptions(Collector):
         self._sender: Sender | None = None
         if config.has_subscriptions:
             is_current = self._watcher.is_current
-            self._sender = Sender(config, self.book, clock=engine.real_time, permit=permit, is_current=is_current)
+            self._sender = Sender(config, self.book, clock=engine.now, permit=permit, is_current=is_current)
 
     async def run(self) -> None:
         """Run until cancelled."""
