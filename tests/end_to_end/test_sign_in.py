@@ -1,4 +1,4 @@
-"""The guide for teams, followed with a real oauth2-proxy, a mail server and a phone's browser.
+"""The guide for teams, followed with a real nginx and oauth2-proxy, a mail server and a phone's browser.
 
 Set FIVENINES_SCREENSHOTS to a folder to keep pictures of the links' pages.
 """
@@ -10,6 +10,7 @@ import json
 import os
 import re
 import time
+import uuid
 from pathlib import Path
 
 import aiohttp
@@ -22,6 +23,7 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from playwright.async_api import expect
 from yarl import URL
 
+from tests.canary.kinds.connecting import nginx
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.dashboards.browser import browser
 from tests.dashboards.peers import program
@@ -31,7 +33,8 @@ from tests.site import site
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]
 
 GUIDE = (Path(__file__).resolve().parents[2] / "docs/guide/teams.md").read_text(encoding="utf-8")
-GROUPS = {"ann": ["staff", "on-call"], "bob": ["staff"]}
+MANY_GROUPS = [str(uuid.uuid5(uuid.NAMESPACE_OID, str(number))) for number in range(250)]
+GROUPS = {"ann": [*MANY_GROUPS, "on-call"], "bob": ["former|on-call"]}
 PING_TOKEN = "0123456789abcdef" * 2
 WIDTH = 390
 
@@ -61,6 +64,7 @@ def identity_provider():
 
     @routes.get("/login")
     async def login(request):
+        assert "groups" in request.query["scope"].split(), "some providers send the claim only for this scope"
         query = {"code": request.headers["X-Person"], "state": request.query["state"]}
         raise web.HTTPFound(URL(request.query["redirect_uri"]).with_query(query))
 
@@ -82,12 +86,14 @@ def identity_provider():
 async def oauth2_proxy(folder, console):
     """The guide's recipe with local addresses and without TLS; yields the proxy's URL."""
     binary, address = program("oauth2-proxy"), f"127.0.0.1:{free_port()}"
+    port = free_port()
+    server = last_example("nginx").replace("127.0.0.1:4180", address)
     async with identity_provider() as provider:
         recipe = last_example("toml")
         for example, local in {
             "127.0.0.1:4180": address,
             "http://127.0.0.1:8080": console,
-            "https://mon.example": f"http://{address}",
+            "https://mon.example": f"http://127.0.0.1:{port}",
             "https://login.example": f"http://127.0.0.1:{provider.port}",
         }.items():
             assert example in recipe
@@ -98,7 +104,8 @@ async def oauth2_proxy(folder, console):
         with (folder / "proxy.log").open("w") as log:
             process = await asyncio.create_subprocess_exec(*command, cwd=folder, env=secrets, stdout=log, stderr=log)
         try:
-            yield f"http://{address}"
+            with nginx(folder, f"server {{ listen 127.0.0.1:{port}; {server} }}", port):
+                yield f"http://127.0.0.1:{port}"
         finally:
             process.terminate()
             await process.wait()
@@ -165,15 +172,15 @@ async def acknowledge_from_mail(page, html):
     return page.url
 
 
-async def acknowledge_through_proxy(proxy, person, incident):
+async def acknowledge_through_proxy(chromium, proxy, person, incident):
     """Sign in at the provider, read the incident, and acknowledge it; returns the status and the body."""
-    async with aiohttp.ClientSession(cookie_jar=aiohttp.CookieJar(unsafe=True)) as client:
-        path = f"/incidents/{incident}"
-        async with client.get(f"{proxy}/oauth2/start?rd={path}", headers={"X-Person": person}) as response:
-            assert (response.status, response.url.path) == (200, path)
+    async with await chromium.new_context(extra_http_headers={"X-Person": person}) as context:
+        page, path = await context.new_page(), f"/incidents/{incident}"
+        response = await page.goto(f"{proxy}/oauth2/start?rd={path}")
+        assert (response.status, URL(response.url).path) == (200, path)
         url, body = f"{proxy}/api{path}/acknowledge", {"by": "somebody else"}
-        async with client.post(url, json=body, headers={"Origin": proxy}) as response:
-            return response.status, await response.text()
+        response = await context.request.post(url, data=body, headers={"Origin": proxy})
+        return response.status, await response.text()
 
 
 async def sign_in_note_and_sign_out(page, link, console, incident):
@@ -220,9 +227,9 @@ async def test_people_act_by_a_mailed_link_single_sign_on_and_a_sign_in_link(tmp
             await page.goto(f"{proxy}/status")  # a style that needs the login would be an error in the browser
 
             incident = (await read_engine(stack, "incidents?service=blog"))["incidents"][0]["id"]
-            status, text = await acknowledge_through_proxy(proxy, "bob", incident)
+            status, text = await acknowledge_through_proxy(page.context.browser, proxy, "bob", incident)
             assert (status, "bob@example.org is a viewer" in text) == (403, True)
-            status, text = await acknowledge_through_proxy(proxy, "ann", incident)
+            status, text = await acknowledge_through_proxy(page.context.browser, proxy, "ann", incident)
             assert status == 200, text
             await sign_in_note_and_sign_out(page, invitation, console, incident)
 

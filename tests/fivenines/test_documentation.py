@@ -102,7 +102,7 @@ def test_the_annotated_configuration_names_every_setting() -> None:
         "unfilled": True,
         "collector": {"renamed", "published_parts"},
         "cfa": {"status_pages", "status_url"},
-        "console": {"renamed", "customer_pages", "has_subscriptions"},
+        "console": {"renamed", "customer_pages", "proxy_url", "has_subscriptions"},
     }
     assert missing(documented, Config().model_dump(mode="json", exclude=derived), "") == []
 

@@ -131,3 +131,9 @@ async def test_access_expires_while_the_engine_still_reads_old_results(company, 
     for link in (invitation, page):
         assert (await company.console("GET", link)).has_status_and_text(410, "has expired")
     assert await company.name_of(await company.sign_in("carol")) == "carol"
+
+
+async def test_a_session_is_found_behind_large_cookies(company):
+    others = "".join(f"proxy_{number}={'a' * 3900}=|1|b=; " for number in range(10))
+    own = cookie(await company.sign_in("ann"))["Cookie"]
+    assert (await company.console("GET", "/api/session", {"Cookie": others + own})).json()["user"]["name"] == "ann"
