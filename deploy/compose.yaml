@@ -15,7 +15,7 @@ x-part: &part
   healthcheck:
     test: [CMD, fivenines, health]
     interval: 10s
-    start_period: 2m
+    start_period: 5m
 
 services:
   collector:

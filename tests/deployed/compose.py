@@ -16,19 +16,21 @@ import yaml
 from tests.dashboards.peers import program
 from tests.deployed.engine import Engine, engine, has_docker, wait_for
 
-# The shop, which fails while /tmp/down exists, and the webhook, which prints what it receives.
+# The shop, which fails while /world/down exists, and the webhook, which saves what it receives.
+# Both files lie outside the container, since Compose on podman recreates it at each `up`.
 WORLD = """
 import http.server, os
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        self.send_response(503 if os.path.exists("/tmp/down") else 200)
+        self.send_response(503 if os.path.exists("/world/down") else 200)
         self.send_header("Content-Length", "0")
         self.end_headers()
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        print(body.decode(), flush=True)
+        with open("/world/messages", "a") as file:
+            print(body.decode(), file=file)
         self.send_response(204)
         self.end_headers()
 
@@ -47,8 +49,24 @@ def compose_engine(folder: Path, images: dict[str, str]) -> Iterator[Engine]:
             yield own
             return
         program("docker-compose")
-        with _podman_api(own) as address, _health_checks(own):
-            yield dataclasses.replace(own, environment=own.environment | {"DOCKER_HOST": address})
+        with _own_name_server(own) as inner, _podman_api(inner) as address, _health_checks(inner):
+            yield dataclasses.replace(inner, environment=inner.environment | {"DOCKER_HOST": address})
+
+
+@contextmanager
+def _own_name_server(own: Engine) -> Iterator[Engine]:
+    """Give podman an empty folder for its DNS server, or it would use that of another test's network namespace."""
+    script = "mount --mkdir --types tmpfs tmpfs /run/containers/networks && echo ready && exec cat"
+    command = ["unshare", "--mount", "sh", "-c", script]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        assert holder.stdout.readline()
+        enter = (*own.enter, "nsenter", f"--mount=/proc/{holder.pid}/ns/mnt", "env", f"--chdir={own.folder}")
+        inner = dataclasses.replace(own, enter=enter)
+        try:
+            yield inner
+        finally:
+            # Only in this namespace can podman undo the containers' mounts and stop the server.
+            inner.call("podman", "stop", "--time=0", *inner.docker("ps", "--quiet").split())
 
 
 @contextmanager
@@ -71,7 +89,7 @@ def _health_checks(own: Engine) -> Iterator[None]:
     done = threading.Event()
 
     def check() -> None:
-        while not done.wait(2):
+        while not done.wait(10):
             waiting = own.call("podman", "ps", "--quiet", "--filter=health=starting", "--filter=health=unhealthy")
             for container in waiting.stdout.split():
                 own.is_healthy(container)
@@ -88,23 +106,29 @@ def _health_checks(own: Engine) -> Iterator[None]:
 def write_override(folder: Path, image: str, **services: dict[str, Any]) -> None:
     """Add the world to the folder's example, and run this machine's Prometheus in ``image``, so that none is pulled."""
     helper = {"image": image, "pull_policy": "never", "user": "0", "healthcheck": {"test": ["CMD", "true"]}}
-    (folder / "world.py").write_text(WORLD)
+    (folder / "world").mkdir(exist_ok=True)
+    (folder / "world/messages").touch()
+    (folder / "world/serve.py").write_text(WORLD)
     services["world"] = helper | {
-        "container_name": "fivenines-world",
-        "entrypoint": ["tini", "--", "python", "/world.py"],
-        "volumes": ["./world.py:/world.py:ro"],
+        "entrypoint": ["tini", "--", "python", "/world/serve.py"],
+        "volumes": ["./world:/world"],
         "networks": {"default": {"aliases": ["shop.example", "hooks.example"]}},
     }
     services["prometheus"] = helper | {
         "entrypoint": ["prometheus"],
         "volumes": [f"{program('prometheus')}:/usr/bin/prometheus:ro"],
     }
+    if not has_docker() and not Path("/run/systemd/system").exists():
+        # On a busy machine, all containers in podman's default group together get only one process's share of the CPU.
+        for name in yaml.safe_load((folder / "compose.yaml").read_text())["services"]:
+            services[name] = services.get(name, {}) | {"cgroup_parent": "/"}
     (folder / "compose.override.yaml").write_text(yaml.safe_dump({"services": services}))
 
 
 def messages(own: Engine) -> list[dict[str, Any]]:
     """What the webhook has received."""
-    return [json.loads(line) for line in own.docker("logs", "fivenines-world").splitlines()]
+    *lines, _unfinished = (own.folder / "world/messages").read_text().split("\n")
+    return [json.loads(line) for line in lines]
 
 
 def offline(text: str) -> str:

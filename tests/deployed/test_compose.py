@@ -1,6 +1,7 @@
-"""The commands of docs/guide/compose.md, run with Docker Compose."""
+"""The commands of docs/guide/compose.md, and those for separate components, run with Docker Compose."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -42,12 +43,14 @@ def wait_for_locations(engine: Engine) -> None:
 
 
 def cause_an_outage(engine: Engine) -> None:
-    engine.run("docker compose exec world touch /tmp/down")
+    (engine.folder / "world/down").touch()
     wait_for("a page", lambda: messages(engine))
 
 
-def end_the_outage(engine: Engine) -> None:
-    engine.run("docker compose exec world rm /tmp/down")
+def assert_that_one_page_is_resolved(engine: Engine) -> None:
+    (engine.folder / "world/down").unlink()
+    wait_for("the resolution", lambda: messages(engine)[-1]["status"] == "resolved")
+    assert len({message["incident"]["id"] for message in messages(engine)}) == 1
 
 
 def assert_that_canaries_see_only_their_tokens(engine: Engine) -> None:
@@ -61,6 +64,9 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
     write_override(folder, canary_image())
     with compose_engine(folder, {"fivenines": full_image(), "fivenines-canary": canary_image()}) as engine:
         start, list_locations = commands("Start")
+        config.write_text(config.read_text().replace("http://hooks.example/pages", "${PAGES_URL}"))
+        (secrets,) = commands("Secrets")
+        engine.run(secrets.removesuffix("docker compose up --detach --wait\n"))  # one start serves both sections
         engine.run(f"cd {checkout}\n{start}")
         wait_for_locations(engine)
         assert "az3" in engine.run(list_locations)
@@ -73,13 +79,9 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
         jobs = "curl --fail --noproxy '*' http://127.0.0.1:9090/api/v1/label/job/values"
         wait_for("series in Prometheus", lambda: "fivenines" in engine.run(jobs))
 
-        engine.run(*commands("Secrets"))
         variables = engine.run("docker compose exec az1 env")
         assert "SHOP_TOKEN=example-token" in variables
         assert "PAGES_URL" not in variables
-        config.write_text(config.read_text().replace("http://hooks.example/pages", "${PAGES_URL}"))
-        engine.run("docker compose exec centre fivenines config reload")
-        wait_for_locations(engine)
 
         cause_an_outage(engine)
         print(messages(engine))
@@ -91,4 +93,48 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
         wait_for("the new location", lambda: "office" in location_states(engine))
         assert "Restored" in engine.run(restore)
         wait_for_locations(engine)  # without the office, which the backup does not have
-        print(engine.run("docker compose exec centre fivenines incidents --json || true"))
+        assert_that_one_page_is_resolved(engine)
+
+
+def test_an_upgrade_keeps_the_released_volumes_and_an_open_incident(checkout: Path) -> None:
+    folder = checkout / EXAMPLE
+    images = {"fivenines": released_image(), "fivenines-canary": canary_image()}
+    new_image = full_image()
+    # podman's API breaks the quoting of the released health checks.
+    has_tokens = {"healthcheck": {"test": ["CMD", "test", "-s", "/var/lib/fivenines-tokens/az3"], "start_period": "5m"}}
+    write_override(folder, canary_image(), **dict.fromkeys(["centre", *CANARIES], has_tokens))
+    read_tokens = "docker compose exec centre sh -c 'cat /var/lib/fivenines-tokens/*'"
+    with compose_engine(folder, images) as engine:
+        for name in ("compose.yaml", "config/fivenines.yaml"):
+            released = engine.run(f"git -C '{ROOT}' show {LAST_RELEASE}:{EXAMPLE}/{name}")
+            (folder / name).write_text(offline(released))
+        engine.run("docker compose up --detach --wait")
+        wait_for_locations(engine)
+        tokens = engine.run(read_tokens)
+        cause_an_outage(engine)
+
+        engine.run("docker compose exec centre fivenines backup /var/lib/fivenines/before-upgrade.tar.gz")
+        shutil.copy(ROOT / EXAMPLE / "compose.yaml", folder)
+        write_override(folder, canary_image())
+        engine.docker("tag", new_image, "fivenines")
+        engine.run(*commands("Upgrade"))
+
+        wait_for_locations(engine)
+        assert engine.run(read_tokens) == tokens
+        assert_that_canaries_see_only_their_tokens(engine)
+        assert_that_one_page_is_resolved(engine)
+
+
+def test_separate_components_start_back_up_and_restore(checkout: Path) -> None:
+    folder = checkout / "deploy"
+    config = folder / "fivenines.yaml"
+    config.write_text(re.sub(r"host: dynamodb[\w.-]+", "host: shop.example", config.read_text()))
+    write_override(folder, canary_image())
+    make_tokens, paste_key = blocks("reference/shared-file.md", "Secrets")
+    start, *operations = map(offline, blocks("reference/shared-file.md", "Containers"))
+    with compose_engine(folder, {"fivenines": full_image()}) as engine:
+        engine.run(f"cd {checkout}\n{make_tokens}echo example-key | {paste_key}{start}")
+        for operation in operations:
+            print(engine.run("exec 2>&1\n" + operation))
+        ready = "curl --fail --noproxy '*' --user \"me:$(cat secrets/read_token)\" http://127.0.0.1:8080/api/health"
+        wait_for("results to flow", lambda: engine.call("sh", "-c", ready).returncode == 0)

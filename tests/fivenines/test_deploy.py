@@ -1,10 +1,9 @@
-"""The examples of deploy/ and their pages are well formed: commands exist, configurations load, units verify."""
+"""The examples of deploy/ and their pages are well formed: commands exist and configurations load."""
 
 import json
 import re
 import shlex
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -22,11 +21,11 @@ ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
 DOCS = ROOT / "docs" / "reference" / "shared-file.md"
 OPERATING = ROOT / "docs/guide/operating.md"
-PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md", OPERATING]
-UNITS = sorted((DEPLOY / "systemd").glob("*.service"))
+PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md", ROOT / "docs/guide/compose.md", OPERATING]
 MANIFESTS = [
     document
     for path in sorted((DEPLOY / "kubernetes").glob("*.yaml"))
+    if path.is_file()
     for document in yaml.safe_load_all(path.read_text())
 ]
 COMPOSE: dict[str, Any] = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
@@ -47,9 +46,6 @@ def command_lines() -> Iterator[tuple[str, list[str]]]:
     for document in MANIFESTS + JOINED_MANIFESTS:
         for container in containers(document):
             yield f"kubernetes {document['metadata']['name']}", container["args"]
-    for unit in UNITS:
-        for key, line in re.findall(r"^(ExecStart|ExecReload)=(.*)$", unit.read_text(), re.MULTILINE):
-            yield f"{unit.name} {key}", shlex.split(line.replace("%i", "az1").replace("$MAINPID", "1"))[1:]
     for block in re.findall(r"```sh\n(.*?)```", "".join(map(Path.read_text, PAGES)), re.DOTALL):
         for line in re.findall(r"(?:^|-- |exec centre )fivenines ([^)\n]*)", block, re.MULTILINE):
             yield f"docs: {line}", shlex.split(line)
@@ -90,23 +86,9 @@ def test_the_docs_have_examples_at_all() -> None:
     assert len([where for where in LINES if where.startswith("docs")]) >= 3
 
 
-@pytest.mark.peer("systemd-analyze")
-@pytest.mark.parametrize("unit", UNITS, ids=lambda path: path.name)
-def test_systemd_finds_the_unit_well_formed(unit: Path, tmp_path: Path) -> None:
-    """With our command where the unit expects it."""
-    copy = tmp_path / unit.name.replace("@.", "@az1.")
-    here = str(Path(sys.executable).parent / "fivenines")
-    copy.write_text(unit.read_text().replace("/opt/fivenines/.venv/bin/fivenines", here))
-    done = subprocess.run(
-        [program("systemd-analyze"), "verify", str(copy)], capture_output=True, text=True, timeout=30, check=False
-    )
-    complaints = [line for line in done.stderr.splitlines() if unit.name.split("@")[0].split(".")[0] in line]
-    assert complaints == []
-
-
 def test_the_files_that_the_image_copies_exist() -> None:
     for line in (DEPLOY / "Dockerfile").read_text().splitlines():
-        if line.startswith("COPY"):
+        if line.startswith("COPY") and "--from" not in line:
             for source in shlex.split(line)[1:-1]:
                 assert (ROOT / source).exists(), source
 
@@ -118,6 +100,8 @@ def test_the_files_that_compose_builds_and_mounts_exist(file: Path) -> None:
     for service in compose["services"].values():
         if build := service.get("build"):
             assert (file.parent / build["context"] / build["dockerfile"]).is_file()
+        for name in service.get("env_file", []):
+            assert (file.parent / name).is_file()
         for volume in service.get("volumes", []):
             source = volume.split(":")[0]
             if source.startswith(".") and source != "./secrets":
@@ -138,9 +122,23 @@ def test_every_container_is_checked_by_the_route_that_only_means_serving() -> No
     for container in (one for document in MANIFESTS + JOINED_MANIFESTS for one in containers(document)):
         probes = [container["readinessProbe"], container.get("livenessProbe", container["readinessProbe"])]
         assert [probe["httpGet"]["path"] for probe in probes] == [SERVING_PATH] * 2
-    for file in COMPOSE_FILES:
-        for service in yaml.safe_load(file.read_text())["services"].values():
-            assert service["image"] != "fivenines" or SERVING_PATH in service["healthcheck"]["test"][-1]
+
+
+@pytest.mark.parametrize("file", COMPOSE_FILES, ids=lambda path: path.parent.name)
+def test_every_compose_container_has_variables_a_health_check_and_restarts(file: Path) -> None:
+    services = yaml.safe_load(file.read_text())["services"]
+    del services["prometheus"]
+    for service in services.values():
+        assert service["env_file"]
+        assert service["healthcheck"]["test"] == ["CMD", "fivenines", "health"]
+        assert service["restart"] == "unless-stopped"
+
+
+@pytest.mark.parametrize("name", ["az1", "az2", "az3"])
+def test_a_compose_canary_gets_only_its_own_secrets(name: str) -> None:
+    canary = yaml.safe_load((DEPLOY / "locations/compose/compose.yaml").read_text())["services"][name]
+    assert {volume.partition(":")[0] for volume in canary["volumes"]} == {name, f"token-{name}"}
+    assert canary["env_file"] == ["checks.env"]
 
 
 def test_each_joined_canary_has_its_own_zone_and_token() -> None:
@@ -148,6 +146,7 @@ def test_each_joined_canary_has_its_own_zone_and_token() -> None:
     canaries = [pod for pod in pods if pod["containers"][0]["args"] == ["join"]]
     zones = {pod["nodeSelector"]["topology.kubernetes.io/zone"] for pod in canaries}
     secrets = {volume["secret"]["secretName"] for pod in canaries for volume in pod["volumes"] if "secret" in volume}
+    secrets.remove("canary-files")  # the checks' files, which all share
     assert len(canaries) == len(zones) == len(secrets) == 3
 
 

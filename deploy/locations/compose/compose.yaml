@@ -14,7 +14,7 @@ x-fivenines: &fivenines
   healthcheck:
     test: [CMD, fivenines, health]
     interval: 10s
-    start_period: 2m
+    start_period: 5m
 
 x-canary: &canary
   <<: *fivenines
