@@ -1,0 +1,171 @@
+"""What the chart renders, and which values it refuses. This needs Helm, but no cluster."""
+
+import os
+import ssl
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from fivenines.config import Config, load
+from fivenines.config.origin import NO_COMPONENT
+from fivenines_core.model.join_token import JoinToken, pin_of
+from fivenines_core.model.release import __version__
+from tests.dashboards.peers import program
+from tests.deployed.control_plane import Object
+from tests.deployed.kubernetes_guide import ROOT, ZONES, values
+from tests.deployed.pod_runner import decoded
+
+pytestmark = pytest.mark.peer("helm")
+CHART = ROOT / "deploy/chart"
+
+
+def helm_template(chosen: dict[str, Any]) -> subprocess.CompletedProcess[str]:
+    command = [program("helm"), "template", "mon", CHART, "--values", "-", "--kubeconfig", os.devnull]
+    return subprocess.run(command, input=yaml.safe_dump(chosen), capture_output=True, text=True, check=False)
+
+
+def render(chosen: dict[str, Any]) -> dict[str, Object]:
+    """The objects, by KIND/NAME."""
+    done = helm_template(chosen)
+    assert done.returncode == 0, done.stderr
+    return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
+
+
+def pod_of(workload: Object) -> Object:
+    return workload["spec"]["template"]["spec"]
+
+
+def configuration(objects: dict[str, Object], folder: Path) -> Config:
+    for name, text in objects["ConfigMap/mon-config"]["data"].items():
+        (folder / name).write_text(text)
+    return load(folder / "fivenines.yaml", NO_COMPONENT)
+
+
+def test_the_chart_has_the_version_of_the_source() -> None:
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == __version__
+
+
+def test_each_zone_gets_its_own_token_that_pins_the_certificate() -> None:
+    for _ in range(8):  # so that nearly every character of base64 occurs in a pin
+        objects = render(values())
+        certificate = ssl.PEM_cert_to_DER_cert(decoded(objects["Secret/mon-certificate"])["tls.crt"])
+        tokens = [JoinToken.parse(text) for text in decoded(objects["Secret/mon-tokens"]).values()]
+        assert {token.pin for token in tokens} == {pin_of(certificate)}
+        assert len({token.secret for token in tokens}) == len(ZONES)
+
+
+def test_a_canary_stays_in_its_zone_and_sees_only_its_own_secrets() -> None:
+    objects = render(values("Secrets", "Metrics"))
+    for zone in ZONES:
+        pod = pod_of(objects[f"StatefulSet/mon-canary-{zone}"])
+        (secret,) = (volume["secret"] for volume in pod["volumes"] if "secret" in volume)
+        assert secret["items"] == [{"key": zone, "path": "token"}]
+        assert pod["containers"][0]["envFrom"] == [{"secretRef": {"name": "checks"}}]
+        assert pod["nodeSelector"] == {"topology.kubernetes.io/zone": zone}
+
+
+def test_with_existing_secrets_every_rendering_is_the_same() -> None:
+    chosen = values("GitOps", "Metrics")
+    chosen["existingSecrets"]["metrics"] = "scraping"
+    assert render(chosen) == render(chosen)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        '---\n# café {{ .Values }} 🙂\nservices:\n  no: {url: "https://${HOST}/", expect: 00123, body: \'\\d "\'}\n\n',
+        "  services:\r\n    shop: https://shop.example",
+    ],
+)
+def test_the_configuration_arrives_as_it_was_written(text: str) -> None:
+    assert render({"config": text})["ConfigMap/mon-config"]["data"]["config.yaml"] == text
+
+
+def test_by_default_the_console_is_private_and_the_other_components_are_closed(tmp_path: Path) -> None:
+    config = configuration(render(values()), tmp_path)
+    assert config.console.private
+    assert config.cfa.host == config.collector.host == "127.0.0.1"
+
+
+def test_prometheus_gets_a_token_that_only_reads(tmp_path: Path) -> None:
+    config = configuration(render(values("Metrics", "Open the console")), tmp_path)
+    token_file = Path("/etc/fivenines-metrics/token")
+    assert config.collector.read_token_file == config.cfa.read_token_file == token_file
+    assert token_file not in (config.collector.token_file, config.cfa.operator_token_file)
+
+
+def test_a_bucket_replaces_the_backup_volume_and_takes_further_settings(tmp_path: Path) -> None:
+    chosen = values() | {"backup": {"bucket": "s3://backups/mon"}}
+    chosen["config"] += "backup: {keep: 3}\n"
+    objects = render(chosen)
+    backup = configuration(objects, tmp_path).backup
+    assert (backup.to, backup.keep) == ("s3://backups/mon", 3)
+    assert "mon-backups" not in str(objects)
+
+
+def test_a_restore_stops_the_centre_and_uses_its_volumes() -> None:
+    objects = render(values() | {"restore": {"enabled": True, "from": "s3://backups/one.tar.gz"}})
+    (job,) = (one for one in objects.values() if one["kind"] == "Job")
+    centre = objects["StatefulSet/mon-centre"]
+    assert centre["spec"]["replicas"] == 0
+    assert pod_of(job)["volumes"] == pod_of(centre)["volumes"]
+    assert pod_of(job)["containers"][0]["args"] == ["restore", "--force", "s3://backups/one.tar.gz"]
+
+
+def test_claims_and_tokens_outlive_the_release() -> None:
+    for one in render(values()).values():
+        if one["kind"] in ("PersistentVolumeClaim", "Secret"):
+            assert one["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
+
+
+def test_every_optional_value_gives_valid_objects() -> None:
+    from kubernetes_validate import validate
+
+    chosen = values("Secrets", "Open the console", "Metrics")
+    for role in ("centre", "canary"):
+        chosen[role] |= {
+            "env": [{"name": "EVERY", "value": "30"}],
+            "secretFiles": ["one", "two"],
+            "volume": {"storageClass": "fast"},
+            "serviceAccountName": "monitoring",
+            "podAnnotations": {"team": "ops"},
+            "tolerations": [{"operator": "Exists"}],
+        }
+    chosen["centre"]["nodeSelector"] = {"pool": "stable"}
+    chosen["canary"]["args"] = ["--allow-secret", "SHOP_*"]
+    chosen["zones"] = [{"name": "1"}, {"name": "no", "nodeSelector": {}}]
+    chosen["ingress"] |= {"className": "traefik", "annotations": {"team": "ops"}}
+    chosen["gateway"] = {"service": {"type": "LoadBalancer", "annotations": {"team": "ops"}}}
+    chosen["imagePullSecrets"] = [{"name": "registry"}]
+    chosen["restore"] = {"enabled": True}
+    for one in render(chosen).values():
+        if one["kind"] != "ServiceMonitor":
+            validate(one, "1.34", strict=True)
+
+
+@pytest.mark.parametrize(
+    ("mistake", "message"),
+    [
+        ({"config": ""}, "config is empty"),
+        ({"config": "fivenines.yaml"}, "not its name"),
+        ({"config": {"services": {}}}, "string"),
+        ({"config": "state_dir: /data"}, "remove state_dir from config"),
+        ({"config": "console: {private: true}"}, "remove console.private from config"),
+        ({"config": "backup: /backups"}, "remove backup from config"),
+        ({"zones": [{"name": "a"}, {"name": "a"}]}, "a is listed twice"),
+        ({"zones": [{"name": "local"}]}, "the centre's own location"),
+        ({"zones": [{"name": "Zone_A"}]}, "pattern"),
+        ({"center": {}}, "center"),
+        ({"ingress": {"enabled": True}}, "needs ingress.host"),
+        ({"existingSecrets": {"tokens": "mine"}}, "set both"),
+        (values("GitOps", "Metrics"), "needs existingSecrets.metrics"),
+    ],
+)
+def test_a_mistake_in_the_values_is_refused(mistake: dict[str, Any], message: str) -> None:
+    done = helm_template(values() | mistake)
+    assert done.returncode != 0
+    assert message in done.stderr

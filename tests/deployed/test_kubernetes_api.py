@@ -1,0 +1,104 @@
+"""A real API server accepts the chart and the manifests, and keeps what must outlive them. No pod runs here."""
+
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.deployed.control_plane import Cluster, control_plane
+from tests.deployed.engine import Engine, wait_for
+from tests.deployed.kubernetes_guide import ROOT, ZONES, commands, values, write_values
+
+pytestmark = pytest.mark.proof(part="installations")
+INSTALL = commands("Install")[0]
+(UPGRADE,) = commands("Change the configuration")
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[Cluster]:
+    shutil.copytree(ROOT / "deploy", tmp_path / "deploy", ignore=shutil.ignore_patterns("secrets"))
+    with control_plane(Engine(tmp_path, dict(os.environ))) as started:
+        yield started
+
+
+def secret(cluster: Cluster, name: str) -> dict[str, str]:
+    return cluster.by_name("secrets")[f"fivenines-{name}"]["data"]
+
+
+def size_of(cluster: Cluster, claim: str) -> str:
+    return cluster.by_name("pvc")[claim]["spec"]["resources"]["requests"]["storage"]
+
+
+def test_the_chart_keeps_its_claims_and_secrets_over_upgrade_and_reinstall(cluster: Cluster, tmp_path: Path) -> None:
+    shell = cluster.shell
+    write_values(tmp_path, values("Open the console", "Metrics"))
+    shell.run(INSTALL)
+    cluster.wait_for_pods(4)
+    refused = shell.call("kubectl", "-n", "fivenines", "run", "unconfined", "--image=fivenines")
+    assert 'violates PodSecurity "restricted' in refused.stderr
+    secrets = {name: secret(cluster, name) for name in ("certificate", "tokens", "metrics")}
+    claims = cluster.uids("pvc")
+    assert len(claims) == 5
+
+    first_pods = cluster.uids("pods")
+    cluster.set_status("pvc/fivenines-centre", {"phase": "Bound"})
+    write_values(tmp_path, values("Open the console", "Metrics", "Secrets", "Grow a volume"))
+    shell.run(UPGRADE)
+    wait_for("pods that never were ready to be replaced", lambda: len(cluster.uids("pods") - first_pods) == 4)
+    assert {name: secret(cluster, name) for name in secrets} == secrets
+    assert size_of(cluster, "fivenines-centre") == "40Gi"
+
+    uninstall, delete_everything = commands("Uninstall")
+    shell.run(uninstall)
+    cluster.wait_for_pods(0)
+    shell.run(INSTALL)
+    cluster.wait_for_pods(4)
+    assert cluster.uids("pvc") == claims
+    assert secret(cluster, "tokens") == secrets["tokens"]
+    assert secret(cluster, "certificate") == secrets["certificate"]
+
+    shell.run(uninstall + delete_everything)
+    assert cluster.objects("pvc,secrets") == []
+
+
+def test_an_upgrade_replaces_a_deleted_token_or_certificate(cluster: Cluster, tmp_path: Path) -> None:
+    def replaced_after(command: str) -> set[str]:
+        before = secret(cluster, "tokens")
+        cluster.shell.run(f"kubectl -n fivenines {command}\n{UPGRADE}")
+        return {zone for zone, token in secret(cluster, "tokens").items() if token != before[zone]}
+
+    write_values(tmp_path, values())
+    cluster.shell.run(INSTALL)
+    assert replaced_after("""patch secret fivenines-tokens --patch '{"data": {"eu-west-1a": null}}'""") == {
+        "eu-west-1a"
+    }
+    assert replaced_after("delete secret fivenines-certificate") == ZONES
+
+
+def test_the_manifests_apply_over_released_ones_and_leave_their_claims(cluster: Cluster) -> None:
+    shell = cluster.shell
+    *_, grow, delete_joined = commands("Plain manifests")
+    *_, delete_separate = commands("Separate components")
+    apply = """
+        kubectl apply --filename deploy/kubernetes/namespace.yaml
+        kubectl apply --filename deploy/kubernetes
+        if [ -d deploy/locations ]; then kubectl apply --kustomize deploy/locations/kubernetes; fi
+    """
+    for release in ("bb358b5", "85ce5e7f"):
+        if shell.call("git", "-C", ROOT, "cat-file", "-e", release).returncode != 0:
+            pytest.skip(f"needs a clone that has commit {release}")
+        shell.run(f"mkdir {release}; cd {release}; git -C '{ROOT}' archive {release} deploy | tar --extract\n{apply}")
+        shell.run(apply)
+        wait_for("all claims", lambda: len(cluster.uids("pvc")) == 9)
+        claims = cluster.uids("pvc")
+        shell.run(delete_joined + delete_separate)
+        cluster.wait_for_pods(0)
+        assert cluster.uids("pvc") == claims
+        assert "fivenines" in cluster.by_name("namespaces")
+
+    cluster.set_status("pvc/state-centre-0", {"phase": "Bound"})
+    shell.run(grow + apply)
+    cluster.wait_for_pods(11)
+    assert size_of(cluster, "state-centre-0") == "40Gi"
