@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -59,7 +60,7 @@ def assert_it_ends_without_another_page(world: Machine, host: Host, incident: st
 
 
 def add_silence(host: Host, comment: str) -> None:
-    host.fivenines(f"silence add --scope service=shop --for 1h --comment {comment}")
+    host.fivenines(f"silence add --scope service=shop --severity watch --for 1h --comment {comment}")
 
 
 def set_up_pair(pair: list[Host], commands: str) -> None:
@@ -163,7 +164,8 @@ def test_a_pair_reads_its_variables_backs_up_restores_and_recovers_from_a_freeze
         until(lambda: "no backup to" in str(triggers(world, "ticket")))
         standby.run("chown fivenines /var/backups/fivenines")
 
-        standby.run(back_up)
+        on_each(pair, lambda host: host.run(back_up))
+        add_silence(active, "later")
         standby.append(CONFIG, "# edited")
         assert "Restored" in standby.run(restore)
 
@@ -173,10 +175,16 @@ def test_a_pair_reads_its_variables_backs_up_restores_and_recovers_from_a_freeze
         for unit in units:
             active.freeze(unit)
         assert cause_a_page(world)["from"] == standby.address
+        assert "later" in standby.fivenines("silence list --json")
         for unit in units:
             active.wait_for_watchdog(unit)
         on_each(pair, lambda host: host.fivenines("health"))
         assert "--token" in active.run(add_location)
+
+        for command in restore.splitlines():
+            on_each(pair, partial(Host.run, script=command))
+        active, standby = active_and_standby(world, pair)
+        assert "later" not in active.fivenines("silence list --json")
 
 
 def test_an_upgrade_of_a_pair_keeps_an_open_incident(tmp_path: Path) -> None:
