@@ -36,6 +36,11 @@ if [ "$1" = compose ]; then
     shift
     exec docker-compose "$@"
 fi
+if [ "$1" = run ]; then
+    shift
+    # Under their default parent, all containers together get the CPU share of one process, and starve on a busy machine.
+    exec podman run --cgroup-parent=/ "$@"
+fi
 exec podman "$@"
 """
 
@@ -208,6 +213,7 @@ network_backend = "netavark"
 network_config_dir = "{home}/networks"
 [engine]
 runtime = "runc"
+cgroup_manager = "cgroupfs"
 events_logger = "file"
 pull_policy = "never"
 """)

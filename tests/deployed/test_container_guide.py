@@ -86,9 +86,9 @@ class Site:
         return result.stdout
 
     def notifications(self, kind):
-        """What the webhook has received of this kind."""
+        """The notifications of this kind about the shop. A slow restart causes others, about fivenines itself."""
         posts = map(json.loads, self.host.docker("logs", SHOP).splitlines())
-        return [post for post in posts if post["notify"] == kind]
+        return [post for post in posts if post["notify"] == kind and "-service-shop" in json.dumps(post)]
 
     def break_the_shop(self):
         """Return the page that follows."""
