@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -42,15 +43,20 @@ def wait_for_locations(engine: Engine) -> None:
     wait_for("all locations", lambda: location_states(engine) == expected)
 
 
+def pages(engine: Engine) -> list[dict[str, Any]]:
+    """Pages, with their updates and resolutions. A slow restart may also cause tickets about silent locations."""
+    return [message for message in messages(engine) if message["incident"]["severity"] == "page"]
+
+
 def cause_an_outage(engine: Engine) -> None:
     (engine.folder / "world/down").touch()
-    wait_for("a page", lambda: messages(engine))
+    wait_for("a page", lambda: pages(engine))
 
 
 def assert_that_one_page_is_resolved(engine: Engine) -> None:
     (engine.folder / "world/down").unlink()
-    wait_for("the resolution", lambda: messages(engine)[-1]["status"] == "resolved")
-    assert len({message["incident"]["id"] for message in messages(engine)}) == 1
+    wait_for("the resolution", lambda: pages(engine)[-1]["status"] == "resolved")
+    assert len({message["incident"]["id"] for message in pages(engine)}) == 1
 
 
 def assert_that_canaries_see_only_their_tokens(engine: Engine) -> None:
@@ -72,7 +78,6 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
         assert "az3" in engine.run(list_locations)
         assert_that_canaries_see_only_their_tokens(engine)
         log = engine.run("docker compose logs centre 2>&1")
-        print(log)
         assert "Nothing listens" not in log
         assert "fivenines join" not in log
         engine.run("curl --fail --noproxy '*' http://127.0.0.1:8080/healthz")
@@ -84,7 +89,7 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
         assert "PAGES_URL" not in variables
 
         cause_an_outage(engine)
-        print(messages(engine))
+        assert "az1, az2, az3 and local" in pages(engine)[0]["commonAnnotations"]["summary"]
 
         back_up, restore = commands("Back up and restore")
         engine.run(back_up)
@@ -135,6 +140,6 @@ def test_separate_components_start_back_up_and_restore(checkout: Path) -> None:
     with compose_engine(folder, {"fivenines": full_image()}) as engine:
         engine.run(f"cd {checkout}\n{make_tokens}echo example-key | {paste_key}{start}")
         for operation in operations:
-            print(engine.run("exec 2>&1\n" + operation))
+            engine.run(operation)
         ready = "curl --fail --noproxy '*' --user \"me:$(cat secrets/read_token)\" http://127.0.0.1:8080/api/health"
         wait_for("results to flow", lambda: engine.call("sh", "-c", ready).returncode == 0)

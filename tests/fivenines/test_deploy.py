@@ -21,7 +21,13 @@ ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
 DOCS = ROOT / "docs" / "reference" / "shared-file.md"
 OPERATING = ROOT / "docs/guide/operating.md"
-PAGES = [DOCS, ROOT / "docs/reference/prometheus.md", ROOT / "docs/guide/locations.md", ROOT / "docs/guide/compose.md", OPERATING]
+PAGES = [
+    DOCS,
+    ROOT / "docs/reference/prometheus.md",
+    ROOT / "docs/guide/locations.md",
+    ROOT / "docs/guide/compose.md",
+    OPERATING,
+]
 MANIFESTS = [
     document
     for path in sorted((DEPLOY / "kubernetes").glob("*.yaml"))
