@@ -10,8 +10,7 @@ zones: []
 
 imagePullSecrets: []
 
-# The address on which the console and the metrics listen. Use "::" if pods have IPv6 addresses.
-# The gateway and the canaries always listen on both families.
+# The address on which the console, the metrics and the probes listen. Use "::" if pods have IPv6 addresses.
 listenHost: 0.0.0.0
 
 centre:

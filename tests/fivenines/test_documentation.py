@@ -122,7 +122,7 @@ def test_code_names_only_pages_that_exist() -> None:
     """Comments, messages and deployment files that send a reader to ``docs/``."""
     missing = set()
     for path in (path for package in CODE for path in (ROOT / package).rglob("*") if path.suffix in (".py", ".yaml", ".service", ".md")):  # fmt: skip
-        if "node_modules" in path.parts:
+        if "node_modules" in path.parts or path.is_dir():
             continue
         for page in re.findall(r"docs/[\w/.-]+\.md", path.read_text(encoding="utf-8")):
             if not (ROOT / page).exists():

@@ -52,7 +52,7 @@ spec:
           env:
             - {name: FIVENINES_URL, value: "https://{{ $.Release.Name }}-gateway:8443"}
             - {name: FIVENINES_TOKEN_FILE, value: /etc/fivenines/token}
-            - {name: FIVENINES_HEALTH_PORT, value: "8091"}
+            - {name: FIVENINES_HEALTH_PORT, value: {{ ternary "[::]:8091" "8091" (eq $.Values.listenHost "::") | quote }}}
             {{- with $canary.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
