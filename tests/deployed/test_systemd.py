@@ -181,6 +181,8 @@ def test_a_pair_reads_its_variables_backs_up_restores_and_recovers_from_a_freeze
         on_each(pair, lambda host: host.fivenines("health"))
         assert "--token" in active.run(add_location)
 
+        # The restored machine has since taken a scheduled backup, which is newer than the silence.
+        on_each(pair, lambda host: host.run("rm -f /var/backups/fivenines/fivenines-*Z.tar.gz"))
         for command in restore.splitlines():
             on_each(pair, partial(Host.run, script=command))
         active, standby = active_and_standby(world, pair)
