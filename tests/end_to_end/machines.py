@@ -32,16 +32,6 @@ as_user() {
 }
 runuser() { $(as_user $2 $(id -g $2)) "${@:4}"; }
 systemd-run() { runuser -u ${2#--uid=} -- env $(cat ${4#EnvironmentFile=-} 2> /dev/null || true) "${@:5}"; }
-START_AND_WAIT_FOR_READY='
-import os, socket, subprocess, sys
-with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, open(sys.argv[1] + ".log", "a") as log:
-    manager.bind("\0notify")
-    manager.settimeout(150)
-    unit = subprocess.Popen(sys.argv[2:], stdout=log, stderr=log, env=os.environ | {"NOTIFY_SOCKET": "@notify"})
-    with open(sys.argv[1] + ".pid", "w") as file:
-        print(unit.pid, file=file)
-    assert manager.recv(100) == b"READY=1"
-'
 systemctl() {  # runs the unit's own command line as the unit's user; tests/deployed has a real systemd
     units=${*:2}
     if [ "$1" = enable ]; then
@@ -56,7 +46,7 @@ systemctl() {  # runs the unit's own command line as the unit's user; tests/depl
         as="env -C $(value WorkingDirectory) $(value EnvironmentFile | sed s/^-// | xargs -r cat 2> /dev/null || true) $(as_user $user $(id -g $user))"
         install -d -o $user -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
         case $1 in
-            enable | start) python -c "$START_AND_WAIT_FOR_READY" "$OWN/$unit" $as $(value ExecStart) ;;
+            enable | start) $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid" ;;
             reload) MAINPID=$(cat "$OWN/$unit.pid") $as sh -c "$(value ExecReload)" ;;
         esac
     done
