@@ -135,5 +135,5 @@ def test_every_file_that_a_page_names_exists(page: Path) -> None:
     """Files and folders of the source, as a reader would open them."""
     folders = "|".join(CODE)
     named = re.findall(rf"`((?:{folders})/[\w/.-]*\w/?)`", page.read_text(encoding="utf-8"))
-    made = {"deploy/secrets", "benchmarks/results/"}  # by commands on these pages
+    made = {"deploy/secrets", "deploy/up/fivenines.env", "benchmarks/results/"}  # by commands on these pages
     assert {name for name in named if not (ROOT / name).exists()} <= made
