@@ -14,6 +14,8 @@ from fivenines_core.model.join_token import JoinToken
 from fivenines_core.wire.troubles import TroubleKind
 
 POLL_SECONDS = 1.0
+REMOVAL_SECONDS = 15.0
+"""A file must be gone for this long. A tool may empty the folder before it fills it, and a revoked canary exits."""
 COMPONENT = "gateway"
 
 
@@ -23,6 +25,11 @@ class Declarations:
 
     secrets: dict[str, str] = field(repr=False)
     problems: dict[str, str]
+
+    @property
+    def names(self) -> set[str]:
+        """The locations that have a file."""
+        return {*self.secrets, *self.problems}
 
 
 def read_declarations(tokens_dir: Path, zones: Collection[str]) -> Declarations:
@@ -72,18 +79,19 @@ class DeclaredLocations:
         self._folder = folder
         self._zones = zones
         self._last_read: Declarations | None = None
+        self._changed_at = 0.0
         self._applied: Declarations | None = None
 
     async def follow(self) -> None:
         """Poll the folder, if there is one, until cancelled."""
         while self._tokens_dir is not None:
             await asyncio.sleep(POLL_SECONDS)
-            await asyncio.to_thread(self.poll)
+            await asyncio.to_thread(self.poll, time.monotonic())
 
-    def poll(self) -> None:
-        """Read the folder once, and update the registry and the ticket. It blocks."""
+    def poll(self, now: float) -> None:
+        """Read the folder once, and update the registry and the ticket. It blocks; ``now`` is monotonic."""
         try:
-            problems = self._apply(self._tokens_dir) if self._tokens_dir else []
+            problems = self._apply(self._tokens_dir, now) if self._tokens_dir else []
         except OSError as error:
             problems = [str(error)]
         if problems:
@@ -91,15 +99,22 @@ class DeclaredLocations:
         else:
             TROUBLES.clear(TroubleKind.TOKENS_UNUSABLE, COMPONENT)
 
-    def _apply(self, tokens_dir: Path) -> list[str]:
+    def _apply(self, tokens_dir: Path, now: float) -> list[str]:
         """Apply the folder if it has changed, and return the problems of what is in effect."""
         found = read_declarations(tokens_dir, self._zones())
-        # An editor may delete a file for a moment while it saves, which must not revoke the token.
-        has_settled = found == self._last_read
-        self._last_read = found
-        # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
-        if self._applied is None or (has_settled and found != self._applied):
-            now = time.time()
-            self._folder.update_registry(lambda registry: registry.with_declared(found.secrets, found.problems, now))
+        if found != self._last_read:
+            self._last_read = found
+            self._changed_at = now
+        if self._applied is None or _is_due(self._applied, found, now - self._changed_at):
+            at = time.time()
+            self._folder.update_registry(lambda registry: registry.with_declared(found.secrets, found.problems, at))
             self._applied = found
         return list(self._applied.problems.values())
+
+
+def _is_due(applied: Declarations, found: Declarations, unchanged_seconds: float) -> bool:
+    # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
+    if found == applied:
+        return False
+    has_lost_a_file = bool(applied.names - found.names)
+    return unchanged_seconds >= (REMOVAL_SECONDS if has_lost_a_file else POLL_SECONDS)

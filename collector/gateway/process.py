@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from pathlib import Path
 
 import aiohttp
@@ -38,7 +39,7 @@ async def run(
     AccessPolicy(Token("collector.token_file", collector.token_file)).load()
     folder.update_registry(lambda registry: registry)  # from now on, a missing file is a fault and not "no locations"
     declared = DeclaredLocations(config.tokens_dir, folder, lambda: board.zones)
-    declared.poll()
+    declared.poll(time.monotonic())
     certificate, registry, relay = Certificate(config, folder), CachedRegistry(folder), ConfirmationRelay()
     board.honour(folder.read_grants())
     options = ListenerOptions(

@@ -145,7 +145,11 @@ def _restore(
     except (BackupError, OSError):
         files.remove_created()
         raise
-    return layout, restored, [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]
+    notes = [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]
+    if main not in files.created:
+        # Beside an existing configuration, a file may have been deleted on purpose, such as a revoked token.
+        notes += [f"{file} was missing and is back; delete it if you had removed it" for file in files.created]
+    return layout, restored, notes
 
 
 def _people_brought_back(restored: Restored) -> Iterator[str]:

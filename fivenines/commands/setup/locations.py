@@ -115,7 +115,8 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
         fail(problem)
     declared = _declaring_file(config, name)
     if declared is not None and (token_file is None or token_file.resolve() != declared.resolve()):
-        fail(f"The location {name} is declared by {declared}. To change its token, replace that file.")
+        remedy = f"fivenines locations add {name} --replace --token-file {shlex.quote(str(declared))}"
+        fail(f"The location {name} is declared by {declared}. For a new token, empty that file and run: {remedy}")
     token = JoinToken(secrets.token_urlsafe(SECRET_BYTES), Certificate(config.gateway, config.gateway_folder).pin)
 
     def change(registry: Registry) -> Registry:

@@ -36,12 +36,18 @@ class Gateway:
     def start(self):
         """Start again."""
         self.declared = DeclaredLocations(self.tokens, self.folder, lambda: ("local",))
-        self.declared.poll()
+        self.now = 0
+        self.declared.poll(self.now)
+
+    def wait(self, seconds):
+        """Let time pass."""
+        for _ in range(seconds):
+            self.now += 1
+            self.declared.poll(self.now)
 
     def settled(self):
         """Return the registry once the folder has been applied."""
-        self.declared.poll()
-        self.declared.poll()
+        self.wait(20)
         return self.folder.read_registry()
 
 
@@ -75,9 +81,14 @@ def test_a_restart_changes_nothing(gateway):
 def test_a_file_that_is_gone_for_a_moment_keeps_its_location(gateway):
     before = gateway.settled()
     (gateway.tokens / "az1").unlink()
-    gateway.declared.poll()
+    gateway.wait(10)
     (gateway.tokens / "az1").write_text(token(FIRST))
     assert gateway.settled() == before
+
+
+def test_a_file_that_stays_away_revokes_its_token(gateway):
+    (gateway.tokens / "az1").unlink()
+    assert gateway.settled().revoked_location_of(FIRST) == "az1"
 
 
 def test_swapped_tokens_swap_their_locations(gateway):

@@ -241,3 +241,15 @@ def test_an_ordinary_installation_is_only_told_of_its_unset_variable(fivenines, 
     output = fivenines(empty, "restore", "../backup.tar").output
     assert "HOOK is not set here" in output
     assert "cannot be used" not in output
+
+
+def test_a_restore_names_a_deleted_file_that_it_brings_back(fivenines, original):
+    token = original / "locations/office"
+    token.parent.mkdir()
+    token.write_text(f"fn1.{SECRET}.{'p' * 43}")
+    (original / "fivenines.yaml").write_text(f"services: {{shop: '{URL}'}}\ngateway: {{tokens_dir: locations}}\n")
+    fivenines(original, "backup", "../backup.tar")
+    token.unlink()
+    assert (
+        "locations/office was missing and is back" in fivenines(original, "restore", "--force", "../backup.tar").output
+    )

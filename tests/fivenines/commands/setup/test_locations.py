@@ -210,9 +210,13 @@ def test_a_declared_location_is_changed_only_through_its_file(file):
     append(file, "gateway: {tokens_dir: tokens}\n")
     for _ in range(2):
         run("locations", "add", "az1", "--token-file", "tokens/az1")
-    assert "replace that file" in run("locations", "add", "az1", "--replace", status=2).output
+    assert "empty that file" in run("locations", "add", "az1", "--replace", status=2).output
     assert "delete that file" in run("locations", "remove", "az1", status=2).output
-    assert location_of(Path("tokens/az1").read_text()) == "az1"
+    old = Path("tokens/az1").read_text()
+    assert location_of(old) == "az1"
+    Path("tokens/az1").write_text("")
+    run("locations", "add", "az1", "--replace", "--token-file", "tokens/az1")
+    assert (location_of(old), location_of(Path("tokens/az1").read_text())) == (None, "az1")
 
 
 def test_config_check_knows_declared_locations_before_the_first_start(file):
