@@ -25,9 +25,14 @@ class StartupConflict(Exception):
 
 @contextlib.contextmanager
 def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
-    """Hold the lock of ``state_dir``; raise :class:`StartupConflict` if another stack holds it."""
-    state_dir.mkdir(parents=True, exist_ok=True)
-    with (state_dir / "lock").open("a+", encoding="utf-8") as file:
+    """Hold the lock of ``state_dir``; raise :class:`StartupConflict` if it is unwritable or another stack holds it."""
+    try:
+        state_dir.mkdir(parents=True, exist_ok=True)
+        file = (state_dir / "lock").open("a+", encoding="utf-8")
+    except OSError as error:
+        remedy = f"make it writable for user {os.getuid()}, or choose another state_dir"
+        raise StartupConflict(f"{state_dir} cannot be written ({error.strerror}); {remedy}") from error
+    with file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:

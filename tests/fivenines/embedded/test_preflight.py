@@ -41,3 +41,10 @@ def test_ipv6_addresses_and_names_are_checked(held: str, wanted: str) -> None:
     with taken, pytest.raises(StartupConflict, match="needed by console, held by process"):
         check_ports((part,))
     check_ports((part,))
+
+
+def test_a_state_folder_that_cannot_be_written_is_named_with_the_remedy(tmp_path):
+    (tmp_path / "file").touch()
+    refusal = pytest.raises(StartupConflict, match=r"file/state cannot be written .* writable for user \d+")
+    with refusal, lock_state_dir(tmp_path / "file/state", ""):
+        pass
