@@ -173,5 +173,5 @@ def test_a_mistake_in_the_values_is_refused(mistake: dict[str, Any], message: st
 
 def test_with_ipv6_the_probes_reach_the_canaries() -> None:
     objects = render(values() | {"listenHost": "::"})
-    (container,) = pod_of(objects[f"StatefulSet/mon-canary-{ZONES[0]}"])["containers"]
+    (container,) = pod_of(objects[f"StatefulSet/mon-canary-{min(ZONES)}"])["containers"]
     assert {"name": "FIVENINES_HEALTH_PORT", "value": "[::]:8091"} in container["env"]
