@@ -16,6 +16,9 @@ import yaml
 from tests.dashboards.peers import program
 from tests.deployed.engine import Engine, engine, has_docker, wait_for
 
+SUBNET = "198.18.59.0/24"  # reserved for tests
+WORLD_ADDRESS = "198.18.59.200"
+
 # The shop, which fails while /world/down exists, and the webhook, which saves what it receives.
 # Both files lie outside the container, since Compose on podman recreates it at each `up`.
 WORLD = """
@@ -112,17 +115,21 @@ def write_override(folder: Path, image: str, **services: dict[str, Any]) -> None
     services["world"] = helper | {
         "entrypoint": ["tini", "--", "python", "/world/serve.py"],
         "volumes": ["./world:/world"],
-        "networks": {"default": {"aliases": ["shop.example", "hooks.example"]}},
+        "networks": {"default": {"ipv4_address": WORLD_ADDRESS}},
     }
     services["prometheus"] = helper | {
         "entrypoint": ["prometheus"],
         "volumes": [f"{program('prometheus')}:/usr/bin/prometheus:ro"],
     }
+    # podman's name server can stall for seconds when a container starts, and that outage would page.
+    common: dict[str, Any] = {"extra_hosts": [f"{name}:{WORLD_ADDRESS}" for name in ("shop.example", "hooks.example")]}
     if not has_docker() and not Path("/run/systemd/system").exists():
         # On a busy machine, all containers in podman's default group together get only one process's share of the CPU.
-        for name in yaml.safe_load((folder / "compose.yaml").read_text())["services"]:
-            services[name] = services.get(name, {}) | {"cgroup_parent": "/"}
-    (folder / "compose.override.yaml").write_text(yaml.safe_dump({"services": services}))
+        common["cgroup_parent"] = "/"
+    for name in yaml.safe_load((folder / "compose.yaml").read_text())["services"]:
+        services[name] = services.get(name, {}) | common
+    networks = {"default": {"ipam": {"config": [{"subnet": SUBNET}]}}}
+    (folder / "compose.override.yaml").write_text(yaml.safe_dump({"services": services, "networks": networks}))
 
 
 def messages(own: Engine) -> list[dict[str, Any]]:
