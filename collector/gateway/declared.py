@@ -81,6 +81,8 @@ class DeclaredLocations:
         self._last_read: Declarations | None = None
         self._changed_at = 0.0
         self._applied: Declarations | None = None
+        self._missing: set[str] = set()
+        """The declared locations that have lost their file, and are not removed yet."""
 
     async def follow(self) -> None:
         """Poll the folder, if there is one, until cancelled."""
@@ -105,16 +107,25 @@ class DeclaredLocations:
         if found != self._last_read:
             self._last_read = found
             self._changed_at = now
-        if self._applied is None or _is_due(self._applied, found, now - self._changed_at):
-            at = time.time()
-            self._folder.update_registry(lambda registry: registry.with_declared(found.secrets, found.problems, at))
+        unchanged_seconds = now - self._changed_at
+
+        # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
+        if self._applied is None or (found != self._applied and unchanged_seconds >= POLL_SECONDS):
+            registry = self._folder.update_registry(lambda old: old.with_declared(found.secrets, time.time()))
             self._applied = found
+            self._missing = registry.declared_names - found.names
+
+        if self._missing and unchanged_seconds >= REMOVAL_SECONDS:
+            # A volume that is not mounted looks empty. If all canaries exited for that, nothing would say so.
+            if not found.names:
+                return self._problems_of_empty_folder(tokens_dir)
+            self._folder.update_registry(lambda old: old.without_declared(self._missing, time.time()))
+            self._missing = set()
         return list(self._applied.problems.values())
 
-
-def _is_due(applied: Declarations, found: Declarations, unchanged_seconds: float) -> bool:
-    # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
-    if found == applied:
-        return False
-    has_lost_a_file = bool(applied.names - found.names)
-    return unchanged_seconds >= (REMOVAL_SECONDS if has_lost_a_file else POLL_SECONDS)
+    def _problems_of_empty_folder(self, tokens_dir: Path) -> list[str]:
+        names = ", ".join(sorted(self._folder.read_registry().declared_names))
+        if not names:
+            return []
+        remedy = "put the files back, or revoke each token with `fivenines locations remove NAME`"
+        return [f"{tokens_dir} is empty, so the tokens of {names} stay valid; {remedy}"]

@@ -13,7 +13,7 @@ from pathlib import Path
 import msgspec
 
 from collector.gateway.grants import Grant
-from collector.gateway.registry import Registry
+from collector.gateway.registry import VERSION, Registry
 from fivenines_core.io.durable_files import make_folder, replacing
 from fivenines_core.model.listening import ListenAddress
 from fivenines_core.wire.assignment import GatewayAddress
@@ -40,7 +40,7 @@ class GatewayFolder:
         except ValueError as error:
             remedy = "restore it from a backup, or delete it and add the locations again"
             raise OSError(f"{self.registry_file} is damaged ({error}); {remedy}") from error
-        if registry.version != 1:
+        if registry.version > VERSION:
             raise OSError(f"{self.registry_file} was written by a newer fivenines; upgrade this one")
         return registry
 

@@ -11,6 +11,8 @@ from typing import Self
 
 import msgspec
 
+VERSION = 2
+"""Version 1 lacks ``is_declared``, and is read as it is."""
 NAME_LENGTH_MAX = 40
 REVOKED_MAX = 8
 """Older tokens of a location are still refused, but as unknown rather than as revoked."""
@@ -31,12 +33,17 @@ class Registry(msgspec.Struct, frozen=True):
     """All locations that were ever added, by name."""
 
     locations: dict[str, Entry]
-    version: int = 1
+    version: int = VERSION
 
     @property
     def names(self) -> tuple[str, ...]:
         """The locations that exist now, sorted."""
         return tuple(sorted(name for name, entry in self.locations.items() if entry.secret_hash))
+
+    @property
+    def declared_names(self) -> set[str]:
+        """The locations whose secret is from a file."""
+        return {name for name, entry in self.locations.items() if entry.is_declared}
 
     def location_of(self, secret: str) -> str | None:
         """Return the location whose valid secret this is. Hashes are compared, so timing reveals nothing useful."""
@@ -56,12 +63,16 @@ class Registry(msgspec.Struct, frozen=True):
         """Return a copy in which the location is removed."""
         return self._with_hash(name, "", now)
 
-    def with_declared(self, secrets: Mapping[str, str], unreadable: Collection[str], now: float) -> Self:
-        """Return a copy whose declared locations are those of ``secrets``. The ``unreadable`` ones stay as they are."""
+    def without_declared(self, names: Collection[str], now: float) -> Self:
+        """Return a copy without these locations, except those that a command has given another token."""
         registry = self
-        for name, entry in self.locations.items():
-            if entry.is_declared and name not in secrets and name not in unreadable:
-                registry = registry.without(name, now)
+        for name in self.declared_names.intersection(names):
+            registry = registry.without(name, now)
+        return registry
+
+    def with_declared(self, secrets: Mapping[str, str], now: float) -> Self:
+        """Return a copy in which these locations are declared, with these secrets."""
+        registry = self
         for name, secret in secrets.items():
             owner = registry.location_of(secret)
             if owner == name and registry.locations[name].is_declared:

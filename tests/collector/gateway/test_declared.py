@@ -68,8 +68,31 @@ def test_a_changed_file_revokes_the_old_token(gateway):
 def test_a_file_deleted_during_a_stop_removes_only_its_own_location(gateway):
     gateway.folder.update_registry(lambda registry: registry.with_secret("office", SECOND, 0))
     (gateway.tokens / "az1").unlink()
+    (gateway.tokens / "az3").write_text(token(THIRD))
     gateway.start()
-    assert gateway.folder.read_registry().names == ("office",)
+    assert gateway.folder.read_registry().names == ("az1", "az3", "office")
+    assert gateway.settled().names == ("az3", "office")
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_an_empty_folder_opens_a_ticket_and_revokes_nothing(gateway, is_restarted):
+    before = gateway.settled()
+    (gateway.tokens / "az1").unlink()
+    if is_restarted:
+        gateway.start()
+    assert gateway.settled() == before
+    assert "is empty, so the tokens of az1 stay valid" in ticket()
+    (gateway.tokens / "az1").write_text(token(FIRST))
+    assert gateway.settled() == before
+    assert not ticket()
+
+
+def test_removing_the_last_location_by_command_ends_the_ticket(gateway):
+    (gateway.tokens / "az1").unlink()
+    gateway.settled()
+    gateway.folder.update_registry(lambda registry: registry.without("az1", 0))
+    assert gateway.settled().names == ()
+    assert not ticket()
 
 
 def test_a_restart_changes_nothing(gateway):
@@ -79,6 +102,7 @@ def test_a_restart_changes_nothing(gateway):
 
 
 def test_a_file_that_is_gone_for_a_moment_keeps_its_location(gateway):
+    (gateway.tokens / "az2").write_text(token(SECOND))
     before = gateway.settled()
     (gateway.tokens / "az1").unlink()
     gateway.wait(10)
@@ -87,6 +111,7 @@ def test_a_file_that_is_gone_for_a_moment_keeps_its_location(gateway):
 
 
 def test_a_file_that_stays_away_revokes_its_token(gateway):
+    (gateway.tokens / "az2").write_text(token(SECOND))
     (gateway.tokens / "az1").unlink()
     assert gateway.settled().revoked_location_of(FIRST) == "az1"
 
