@@ -35,7 +35,7 @@ GRACE_SECONDS = 0.5
 """Added to the body timeout, so that a handler with its own deadline for the body responds first."""
 HEADER_BYTES_MAX = 64 * 1024
 """The limit of one header. A sign-on proxy keeps a user's tokens and groups in cookies, and passes them all on."""
-HEAD_BYTES_MAX = 1024 * 1024
+ALL_HEADERS_BYTES_MAX = 1024 * 1024
 """The limit of all headers of a request, which bounds the memory that a client without a token can take."""
 _BUSY_RESPONSE = (
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
@@ -153,7 +153,7 @@ class _Connection(web.RequestHandler):
 
     def data_received(self, data: bytes) -> None:
         """Drop a client whose headers do not end. aiohttp limits only their number and the size of each."""
-        if self._head_bytes > HEAD_BYTES_MAX:
+        if self._head_bytes > ALL_HEADERS_BYTES_MAX:
             self.drop()
             return
         if self._latest_body is None or self._latest_body.is_eof():

@@ -5,13 +5,12 @@ A container runs it every few seconds, so it loads the configuration only if it 
 
 import os
 from pathlib import Path
-from typing import Annotated
 
 import typer
 
 from fivenines.clients.health import FOLDER_VARIABLE, RESPONSE_SECONDS, State, ask_processes, health_folder
 from fivenines.clients.running import written_state_dir
-from fivenines.commands.shared.config_options import ConfigOption
+from fivenines.commands.shared.config_options import ConfigOption, StateDirOption
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 
@@ -20,10 +19,6 @@ _WORDS: dict[State, str] = {
     "frozen": f"has not responded in {RESPONSE_SECONDS:g} s; restart it if that lasts",
     "crashed": "has crashed or was killed; see its log, and start it again",
 }
-
-StateDirOption = Annotated[
-    Path | None, typer.Option("--state-dir", help="The state directory. Default: state_dir in the configuration.")
-]
 
 
 def health(config: ConfigOption = None, state_dir: StateDirOption = None, as_json: JsonOption = False) -> None:

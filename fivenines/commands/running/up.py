@@ -10,11 +10,11 @@ from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.commands.checking.check_jobs import welcome_lines
 from fivenines.commands.running.foreground import make_reloader, run_in_foreground
 from fivenines.commands.shared.command_table import RUN_DEMO, definition_at
+from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import (
     ConfigOption,
     ListenOption,
     QuietOption,
-    StateDirOption,
     fail,
     first_cause,
     parse_listen_option,

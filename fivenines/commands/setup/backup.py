@@ -19,7 +19,8 @@ from fivenines.backup.restore_config import ConfigRestore
 from fivenines.backup.scratch import format_size, scratch_folder
 from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
 from fivenines.backup.verify import Verified, unpack_and_verify
-from fivenines.commands.shared.options import ConfigOption, StateDirOption, load_config_or_exit, print_warnings
+from fivenines.commands.shared.config_options import StateDirOption
+from fivenines.commands.shared.options import ConfigOption, load_config_or_exit, print_warnings
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, default_file, load

@@ -15,10 +15,10 @@ from collector.gateway.folder import write_private
 from collector.gateway.registry import Registry, name_problem
 from fivenines.clients.running import find_running
 from fivenines.commands.setup.location_list import list_locations
+from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import (
     ConfigOption,
     JsonOption,
-    StateDirOption,
     fail,
     load_instance_config,
     print_json,

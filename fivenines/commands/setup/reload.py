@@ -9,11 +9,11 @@ import msgspec
 import typer
 
 from fivenines.commands.setup.rollout import wait_for_rollout
+from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
     JsonOption,
-    StateDirOption,
     fail,
     load_config_or_exit,
     print_json,

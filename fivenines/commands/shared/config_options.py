@@ -12,6 +12,10 @@ ConfigOption = Annotated[
         "--config", "-c", help="The configuration file. Default: ./fivenines.yaml if it exists, else built-in defaults."
     ),
 ]
+StateDirOption = Annotated[
+    Path | None,
+    typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
+]
 
 REGION: ContextVar[str | None] = ContextVar("region", default=None)
 """The ``--region`` option of the current command."""

@@ -32,10 +32,6 @@ __all__ = [
     "print_json",
 ]
 
-StateDirOption = Annotated[
-    Path | None,
-    typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
-]
 ListenOption = Annotated[
     str | None,
     typer.Option(

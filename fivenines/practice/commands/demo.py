@@ -7,7 +7,8 @@ import typer
 
 from cluster.config.loopback import load_topology
 from fivenines.commands.running.foreground import make_reloader, print_progress, run_in_foreground
-from fivenines.commands.shared.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
+from fivenines.commands.shared.config_options import StateDirOption
+from fivenines.commands.shared.options import ConfigOption, QuietOption, fail, first_cause
 from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader

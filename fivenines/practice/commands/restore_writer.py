@@ -7,7 +7,6 @@ writes the items in batches, and then lowers the limits to their original values
 import asyncio
 import contextlib
 import hashlib
-import itertools
 import json
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -22,6 +21,7 @@ from cluster.contract.store import Index, Item, Table
 from cluster.model import index_definitions, key_schemas
 from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
+from fivenines.commands.shared.output import first_cause
 from fivenines.commands.shared.times import parse_time
 from fivenines_core.io.http_client import http_session
 
@@ -204,7 +204,7 @@ async def write_table(
             try:
                 written = await writer.write(name, items, progress)
             except BaseExceptionGroup as group:
-                raise next(iter(_flatten_errors(group))) from group
+                raise first_cause(group) from group
         with _if_it_fails(f"{name} has all {written} items, but may still have raised write limits or lack an index."):
             await writer.lower_limits(raised_table, initial_table, name)
             for index in deferred_indexes:
@@ -235,9 +235,3 @@ def _with_raised_limits(table: Table, items: Sequence[Item]) -> Table:
         )
 
     return replace(table, write_units=raised(table.write_units), indexes=tuple(map(raised_index, table.indexes)))
-
-
-def _flatten_errors(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]:
-    return itertools.chain.from_iterable(
-        _flatten_errors(error) if isinstance(error, BaseExceptionGroup) else [error] for error in group.exceptions
-    )
