@@ -7,7 +7,8 @@ PYTHON ?= $(shell for p in /usr/bin/python3 python3.13 python3.12 python3.11 pyt
 BIN := .venv/bin
 PYTEST := $(BIN)/python -m pytest -q
 # A test that hangs fails after ten minutes, with the stack of every thread. A simulated proof may rightly take longer.
-UNLESS_HUNG := -o faulthandler_timeout=600 -o faulthandler_exit_on_timeout=true
+# Its worker is not replaced: with `--dist loadfile`, pytest would then wait for ever, and never name the test.
+UNLESS_HUNG := -o faulthandler_timeout=600 -o faulthandler_exit_on_timeout=true --max-worker-restart=0
 NAME ?=
 SEEDS ?= 100
 SECONDS ?= 600

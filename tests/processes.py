@@ -1,5 +1,6 @@
 """What processes use, and starting and ending them (shell). Linux only: it reads /proc."""
 
+import asyncio
 import contextlib
 import os
 import signal
@@ -64,12 +65,36 @@ def running(command: list[str], log: Path, **environment: str) -> Iterator[int]:
     try:
         yield process.pid
     finally:
-        process.send_signal(signal.SIGTERM)
-        try:
-            process.wait(_GOODBYE_SECONDS)
-        except subprocess.TimeoutExpired:
+        end(process)
+
+
+def end(process: subprocess.Popen, seconds: float = _GOODBYE_SECONDS) -> None:
+    """Ask a process to stop, and kill it if it has not. A server may wait for its last client, or miss the signal."""
+    process.terminate()
+    try:
+        process.wait(seconds)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        process.wait()
+
+
+async def end_async(process: asyncio.subprocess.Process) -> None:
+    """As ``end``, for a process of asyncio."""
+    with contextlib.suppress(ProcessLookupError):
+        process.terminate()
+    try:
+        await asyncio.wait_for(process.wait(), _GOODBYE_SECONDS)
+    except TimeoutError:
+        with contextlib.suppress(ProcessLookupError):
             process.kill()
-            process.wait()
+        await process.wait()
+
+
+def stop_fivenines(process: subprocess.Popen) -> None:
+    """Stop a process of the product, and fail if it had to be killed."""
+    if process.poll() is None:
+        end(process, 120)
+        assert process.returncode != -signal.SIGKILL, f"{process.args} ignored SIGTERM"
 
 
 def stock_openssl() -> contextlib.AbstractContextManager[object]:

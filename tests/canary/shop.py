@@ -15,6 +15,7 @@ from werkzeug.serving import make_server
 from tests.canary.world import certificate
 from tests.dashboards.peers import program
 from tests.ports import free_port
+from tests.processes import end
 
 ENVIRONMENT = {"SHOP_PASSWORD": "open & sesame=1", "SHOP_TOKEN": "static-token-1", "CLIENT_SECRET": "client s3cret/+"}
 
@@ -152,8 +153,7 @@ def running_shop(folder):
             time.sleep(0.02)
         yield shop
     finally:
-        nginx.terminate()
-        nginx.wait()
+        end(nginx)
         server.shutdown()
         server.server_close()
 

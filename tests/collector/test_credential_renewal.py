@@ -22,6 +22,7 @@ from tests.collector.outage import collector_config, receiver_config, until_sent
 from tests.collector.samples import Client, make_batch, running
 from tests.dashboards.peers import program
 from tests.ports import free_port
+from tests.processes import end_async
 
 Configure = Callable[..., CollectorConfig]
 
@@ -174,8 +175,7 @@ async def nats(port: int, token: str, folder: Path, *more: str) -> AsyncIterator
     try:
         yield
     finally:
-        process.terminate()
-        await process.wait()
+        await end_async(process)
 
 
 async def offered(port: int, token: str, sequence: int, tls: ssl.SSLContext | None = None) -> None:

@@ -12,6 +12,7 @@ import aiohttp
 import pytest
 
 from tests.ports import free_port
+from tests.processes import end_async
 
 
 def program(*names: str) -> str:
@@ -45,8 +46,7 @@ async def prometheus(config: str, directory: Path) -> AsyncIterator[str]:
         await _ready(f"{url}/-/ready")
         yield url
     finally:
-        process.terminate()
-        await process.wait()
+        await end_async(process)
 
 
 async def _ready(url: str) -> None:

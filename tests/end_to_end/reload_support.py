@@ -16,6 +16,7 @@ from typer.testing import CliRunner
 
 from fivenines.cli import app
 from tests.ports import free_port
+from tests.processes import stop_fivenines
 from tests.site import Site
 
 FIVENINES = str(Path(sys.executable).parent / "fivenines")
@@ -54,7 +55,7 @@ class Setup:
                 assert process.returncode is None
                 yield process
             finally:
-                process.terminate()
+                stop_fivenines(process)
 
     def reload(self, status: int, **changes: Any) -> dict[str, Any]:
         """Return the first process's response to the changed file."""

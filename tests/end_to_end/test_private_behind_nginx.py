@@ -12,6 +12,7 @@ import yaml
 from tests.canary.kinds.connecting import nginx
 from tests.end_to_end.conftest import FIVENINES
 from tests.ports import free_port
+from tests.processes import stop_fivenines
 from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]
@@ -49,7 +50,7 @@ def joined_canary(stack, ports):
         try:
             yield
         finally:
-            process.terminate()
+            stop_fivenines(process)
 
 
 def check_names_are_private(folder, ports):

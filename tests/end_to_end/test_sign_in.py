@@ -28,6 +28,7 @@ from tests.cfa.mail_server import Mailbox, mail_server
 from tests.dashboards.browser import browser
 from tests.dashboards.peers import program
 from tests.ports import free_port
+from tests.processes import end_async
 from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]
@@ -107,8 +108,7 @@ async def oauth2_proxy(folder, console):
             with nginx(folder, f"server {{ listen 127.0.0.1:{port}; {server} }}", port):
                 yield f"http://127.0.0.1:{port}"
         finally:
-            process.terminate()
-            await process.wait()
+            await end_async(process)
 
 
 def write_settings(folder, console, proxy, target, smtp):

@@ -30,6 +30,7 @@ from canary.kinds.registry import AnyCheck, expand_shorthand
 from canary.kinds.runner import CheckRunner
 from canary.schedule.plan import Host
 from tests.dashboards.peers import program
+from tests.processes import end
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 PEM = serialization.Encoding.PEM
@@ -137,7 +138,7 @@ def started(command: list[Any], port: int, **options: Any) -> Iterator[None]:
                 time.sleep(0.02)
             yield
         finally:
-            process.terminate()
+            end(process)
 
 
 def nginx(folder: Path, servers: str, port: int) -> contextlib.AbstractContextManager[None]:

@@ -17,6 +17,7 @@ from dashboards.rules import alerting, recording
 from tests.dashboards.board_reader import Reader, backfill
 from tests.dashboards.peers import program, prometheus
 from tests.ports import free_port
+from tests.processes import end
 
 REGIONS = {
     # Failed share by zone or endpoint (the empty name: everywhere), and the alerts that people must get.
@@ -57,7 +58,7 @@ def alertmanager(tmp_path: Path) -> Iterator[str]:
     listen = [f"--web.listen-address={address}", "--cluster.listen-address="]
     with subprocess.Popen([program("prometheus-alertmanager", "alertmanager"), *files, *listen]) as process:
         yield address
-        process.terminate()
+        end(process)
 
 
 def alerts(address: str) -> tuple[int, dict[str, list[str]]]:

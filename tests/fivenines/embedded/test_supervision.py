@@ -14,6 +14,7 @@ from typer.testing import CliRunner
 from fivenines.cli import app
 from fivenines_core.model.join_token import JoinToken
 from tests.ports import free_port
+from tests.processes import stop_fivenines
 
 PROCESS = """
 import asyncio, pathlib, sys, time
@@ -125,5 +126,5 @@ def test_canaries_and_separate_components_report_to_systemd_and_to_health(tmp_pa
                 assert [manager.recv(64) for _ in range(3)] == [b"READY=1", b"WATCHDOG=1", b"WATCHDOG=1"]
                 assert health() == (0, ["healthy"])
             finally:
-                process.terminate()
+                stop_fivenines(process)
     assert health() == (1, [])

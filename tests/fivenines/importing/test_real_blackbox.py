@@ -15,6 +15,7 @@ from tests.dashboards.peers import program
 from tests.fivenines.importing.blackbox_jobs import job
 from tests.fivenines.importing.importer import imported
 from tests.ports import free_port
+from tests.processes import end_async
 
 pytestmark = [pytest.mark.peer, pytest.mark.slow]
 TRUSTED = {"tls_config": {"ca_file": "tls/cert.pem"}}
@@ -134,9 +135,7 @@ async def exporter_verdicts(probes):
 
             return [await verdict(*probe) for probe in probes]
     finally:
-        if process.returncode is None:
-            process.terminate()
-        await process.wait()
+        await end_async(process)
 
 
 async def test_both_give_the_same_verdicts():

@@ -12,6 +12,7 @@ import pytest
 
 from tests.cfa.shell_world import eventually
 from tests.ports import free_port
+from tests.processes import end_async
 
 
 @contextlib.asynccontextmanager
@@ -44,8 +45,7 @@ async def alertmanager(folder: Path, receiver_url: str, configuration: str = "")
             await eventually(lambda: _answers(session, f"{url}/-/ready"), 20)
         yield url
     finally:
-        process.terminate()
-        await process.wait()
+        await end_async(process)
 
 
 async def _answers(session: aiohttp.ClientSession, url: str) -> bool:

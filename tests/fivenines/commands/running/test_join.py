@@ -17,6 +17,7 @@ from tests.canary.joining.support import assign, token_of
 from tests.canary.world import collector_server
 from tests.collector.gateway.centre import Centre, until
 from tests.ports import free_port
+from tests.processes import stop_fivenines
 
 TOKEN = f"fn1.{'s' * 32}.{'p' * 43}"
 
@@ -89,7 +90,7 @@ def process(*words, **variables):
         try:
             yield child
         finally:
-            child.terminate()
+            stop_fivenines(child)
     assert child.returncode == 0
 
 
