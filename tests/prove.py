@@ -44,7 +44,7 @@ class Row:
     time: str
 
     def __str__(self) -> str:
-        return f"{self.part:<13}{self.result:<16}{self.tests:<34}{self.time:>7}"
+        return f"{self.part:<15}{self.result:<16}{self.tests:<34}{self.time:>7}"
 
 
 def find_proof_files() -> list[Path]:
