@@ -15,6 +15,8 @@ _UNITS = {name: Decimal(seconds) for seconds, names in _NAMES.items() for name i
 _PART = re.compile(r"(\d{0,15}\.\d+|\d{1,15}(?:,\d\d?)?)\s*([A-Za-z]+)\s*")
 """A number and its unit. A comma before three digits is rejected, because ``1,500 ms`` is ambiguous."""
 _DURATION = re.compile(rf"(?:{_PART.pattern})+")
+_JOINING_WORDS = re.compile(r"(?<=[A-Za-z])(,? and |, )")
+_FREQUENCIES = {"hourly": "1h", "hour": "1h", "daily": "1d", "day": "1d", "weekly": "1w", "week": "1w", "minute": "1m"}
 _RATIO = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
 _MAX_SECONDS = 366 * 86_400
 
@@ -23,10 +25,21 @@ def parse_duration(text: str | float) -> float:
     """Parse a duration into seconds; an int or float already means seconds. Raises ValueError with an example."""
     if isinstance(text, int | float) and not isinstance(text, bool):
         return float(text)
-    parts = _PART.findall(str(text)) if _DURATION.fullmatch(str(text).strip()) else []
-    if not parts or any(unit == "M" or unit.lower() not in _UNITS for _, unit in parts):  # M: minute or month?
-        raise ValueError(f"'{text}' is not a duration; write it like 500ms, 5s, 10m or 1h30m")
+    spelled = _FREQUENCIES.get(str(text).strip().lower()) or _JOINING_WORDS.sub(" ", str(text).strip())
+    parts = _PART.findall(spelled) if _DURATION.fullmatch(spelled) else []
+    if not parts or any(unit == "M" or unit.lower() not in _UNITS for _, unit in parts):
+        raise ValueError(f"'{text}' is not a duration; {_remedy(spelled)}")
     return float(sum(Decimal(number.replace(",", ".")) * _UNITS[unit.lower()] for number, unit in parts))
+
+
+def _remedy(text: str) -> str:
+    if re.search(r"\d\s*M\b", text):
+        return "M may mean minutes or months, so write it like 10m or 30d"
+    if re.search(r"(?i)month|year|\d\s*(mo|y)\b", text):
+        return "months and years differ in length, so write it like 30d"
+    if re.fullmatch(r"\d+(:\d\d)+", text):
+        return "each number needs its unit, so write it like 1h30m or 1m30s"
+    return "write it like 500ms, 5s, 10m or 1h30m"
 
 
 def parse_seconds(value: str | float) -> float:

@@ -1,0 +1,58 @@
+"""Parse times of day and weekdays as people type them, in a setting or on the command line (pure)."""
+
+import datetime as dt
+import re
+
+WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+_DAY_GROUPS = {
+    "daily": "mon-sun",
+    "everyday": "mon-sun",
+    "weekday": "mon-fri",
+    "weekdays": "mon-fri",
+    "weekend": "sat-sun",
+    "weekends": "sat-sun",
+}
+_TIME = re.compile(r"(?P<hour>\d\d?)(?:[:.h]?(?P<minute>[0-5]\d)(?::00)?)?h?(?P<half>[ap]m)?")
+
+
+def plain_spelling(text: str) -> str:
+    """Return days and times in one spelling: ``Mon to Fri 9 a.m. - noon`` becomes ``mon-fri 9am-12pm``."""
+    text = text.lower().strip()
+    text = re.sub(r"\b(12 )?noon\b", "12pm", text)
+    text = re.sub(r"\b(12 )?midnight\b", "12am", text)
+    text = re.sub(r"\bevery day\b", "daily", text)
+    text = re.sub(r"(?<=\d)\s*([ap])\.?m\b\.?", r"\1m", text)
+    return re.sub(r"\s*(?:[-\u2010-\u2015]|\b(?:to|through|thru|until|till)\b)\s*", "-", text)
+
+
+def parse_time_of_day(text: str) -> dt.time:
+    """Parse a time such as ``9``, ``09:30``, ``0930`` or ``5 p.m.``. Raises ``ValueError``."""
+    match = _TIME.fullmatch(plain_spelling(text))
+    if match is None or int(match["hour"]) > (12 if match["half"] else 23):
+        raise ValueError(f"'{text}' is not a time of day such as 09:30 or 5pm")
+    hour = int(match["hour"])
+    if match["half"]:
+        hour %= 12
+    if match["half"] == "pm":
+        hour += 12
+    return dt.time(hour, int(match["minute"] or 0))
+
+
+def parse_weekday(word: str) -> int:
+    """Return 0 for ``Monday``, ``Mon.``, ``M`` or ``mondays``, and so on. Raises ``ValueError``."""
+    start = word.lower().rstrip(".:")
+    names = [name for name in WEEKDAYS if f"{name}s".startswith(start)]
+    if not start or not names:
+        raise ValueError(f"'{word}' is not the English name of a day")
+    if len(names) > 1:
+        raise ValueError(f"'{word}' may mean {' or '.join(names)}")
+    return WEEKDAYS.index(names[0])
+
+
+def parse_weekdays(word: str) -> list[int]:
+    """Return the days of ``tue``, ``fri-mon`` or ``weekdays``, in plain spelling. Raises ``ValueError``."""
+    ends = _DAY_GROUPS.get(word.rstrip(":"), word).split("-", 1)
+    first = parse_weekday(ends[0])
+    last = parse_weekday(ends[-1])
+    count = (last - first) % 7 + 1
+    return [(first + offset) % 7 for offset in range(count)]

@@ -1,0 +1,38 @@
+"""Split a list that was typed as one text, in a setting or on the command line (pure)."""
+
+import re
+
+_SEPARATOR = re.compile(r"[,;\n]")
+_DIRECTORY_NAME = re.compile(r"\w+=[^,]+(, ?\w+=[^,]+)+")
+_QUOTED_NAME = re.compile(r'"[^"<>]*"\s*(?=<)')
+_NAMED_ADDRESS = re.compile(r"(?:^|(?<=[,;\s]))[^<>@/,;\n]{0,200}<([^<>\s]+@[^<>\s]+)>")
+
+
+def split_names(text: str) -> list[str]:
+    """Split at commas, semicolons and line breaks. A name may have blanks, like the group ``Domain Admins``."""
+    names = []
+    for line in text.splitlines():
+        # The pieces of CN=ops,DC=example would match the members of every group in that directory.
+        is_one_name = _DIRECTORY_NAME.search(line)
+        names += [line] if is_one_name else _SEPARATOR.split(line)
+    return [name.strip() for name in names if name.strip()]
+
+
+def split_words(text: str) -> list[str]:
+    """Split at commas, semicolons, line breaks and blanks."""
+    words = []
+    for line in text.splitlines():
+        # A URL's query may have any of these signs.
+        has_query = re.search(r"\?\S*=", line)
+        words += [line.strip()] if has_query else _SEPARATOR.sub(" ", line).split()
+    return words
+
+
+def split_recipients(text: str) -> list[str]:
+    """Return the bare addresses in a text such as ``Ops <ops@example.org>; mailto:ann@example.org``."""
+    return [word.removeprefix("mailto:") for word in split_words(without_display_names(text))]
+
+
+def without_display_names(text: str) -> str:
+    """Replace each ``Ops <ops@example.org>`` by its address."""
+    return _NAMED_ADDRESS.sub(r"\1", _QUOTED_NAME.sub("", text))
