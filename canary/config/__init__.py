@@ -11,6 +11,7 @@ from canary.config.checks import Address, Check
 from canary.config.locations import LocationChoice
 from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
+from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.settings import CaFile, Holds, Host, NeededBy, Public, Reload, SentWith, TokenFile, Url
 
@@ -66,14 +67,14 @@ class EndpointConfig(LocationChoice):
         description="The region that requests are signed for. Defaults to canary.signing_region, or to the region "
         "in an AWS host name.",
     )
-    addresses: Annotated[tuple[Address, ...], Holds.PUBLIC, NeededBy.INVENTORY] = Field(
+    addresses: Annotated[tuple[Address, ...], ListOf.WORDS, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
     )
-    operations: tuple[OperationName, ...] | None = Field(
+    operations: Annotated[tuple[OperationName, ...], ListOf.WORDS, ListOf.WORDS] | None = Field(
         None,
         description="The operations to probe on this endpoint, chosen from canary.operations. Defaults to all of them.",
     )
-    replicas: Annotated[tuple[RegionName, ...], Holds.PUBLIC] = Field(
+    replicas: Annotated[tuple[RegionName, ...], Holds.PUBLIC, ListOf.WORDS] = Field(
         (),
         description="For a global table, the regions that run canaries. The replication lag from those regions is "
         "measured.",
@@ -112,7 +113,7 @@ class CanaryConfig(Frozen):
     """Settings of the canaries: their zones, their targets, their probe rates and their collectors."""
 
     region: Annotated[Public, SentWith.DYNAMODB] = "local"
-    zones: Annotated[tuple[Public, ...], Reload.REFUSED, NeededBy.INVENTORY] = ("az1", "az2", "az3")
+    zones: Annotated[Names, Reload.REFUSED, NeededBy.INVENTORY] = ("az1", "az2", "az3")
     hosts_per_zone: Annotated[int, Reload.REFUSED, NeededBy.INVENTORY] = Field(2, ge=1)
     endpoints: Annotated[tuple[EndpointConfig, ...], NeededBy.PROBES] = ()
     resolver: Annotated[NameServer | None, SentWith.ANY] = Field(
@@ -130,7 +131,7 @@ class CanaryConfig(Frozen):
         9, ge=1, description="The number of table partitions that canaries look for when they choose the keys to probe."
     )
     path_hops: Annotated[tuple[PathHop, ...], SentWith.ANY] = ()
-    operations: Annotated[tuple[OperationName, ...], SentWith.DYNAMODB] = (
+    operations: Annotated[tuple[OperationName, ...], ListOf.WORDS, SentWith.DYNAMODB] = (
         "write",
         "strong_read",
         "eventual_read",
@@ -138,7 +139,10 @@ class CanaryConfig(Frozen):
         "batch",
         "control",
     )
-    connections: Annotated[tuple[Literal["fresh", "pooled"], ...], SentWith.DYNAMODB] = ("fresh", "pooled")
+    connections: Annotated[tuple[Literal["fresh", "pooled"], ...], ListOf.WORDS, SentWith.DYNAMODB] = (
+        "fresh",
+        "pooled",
+    )
     cadence_seconds: Annotated[float, SentWith.ANY, NeededBy.INVENTORY] = Field(
         2.0,
         gt=0,
@@ -198,7 +202,7 @@ class CanaryConfig(Frozen):
     access_key_id: Annotated[str, SentWith.DYNAMODB] = "fivenines"
     secret_access_key_file: Annotated[TokenFile | None, SentWith.DYNAMODB] = None
     signing_region: Annotated[Public, SentWith.DYNAMODB] = "local"
-    collectors: Annotated[tuple[Url, ...], Reload.RESTARTS_CANARY] = ("http://127.0.0.1:8081",)
+    collectors: Annotated[tuple[Url, ...], ListOf.WORDS, Reload.RESTARTS_CANARY] = ("http://127.0.0.1:8081",)
     collector_token_file: Annotated[TokenFile | None, Reload.RESTARTS_CANARY] = None
     collector_tls: Annotated[CollectorTlsConfig, Reload.RESTARTS_CANARY] = CollectorTlsConfig()
     jetstream: Annotated[JetStreamConfig | None, Reload.RESTARTS_CANARY] = Field(

@@ -11,6 +11,7 @@ from canary.config.connection import IpSettings
 from canary.config.json_path import parse_path
 from canary.config.locations import LocationChoice
 from canary.config.names import format_address, host_and_port, is_address
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public
 
 
@@ -120,8 +121,10 @@ class Check(LocationChoice):
 class AddressedCheck(IpSettings, Check):
     """A check of a target that may have several addresses."""
 
-    addresses: Annotated[tuple[Address, ...], Holds.PUBLIC, NeededBy.INVENTORY, Inherited.IF_EMPTY] = Field(
-        (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
+    addresses: Annotated[tuple[Address, ...], ListOf.WORDS, Holds.PUBLIC, NeededBy.INVENTORY, Inherited.IF_EMPTY] = (
+        Field(
+            (), description="The addresses (IP or IP:port) to probe in rotation. If empty, the host name is resolved."
+        )
     )
 
     @property

@@ -1,22 +1,21 @@
 """The setting ``from``, which chooses the locations that run a check or probe a DynamoDB endpoint (pure)."""
 
-from typing import Annotated, Any
+from typing import Annotated
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
+from fivenines_core.model.input_kinds import Names
+from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.settings import Holds, NeededBy
 
 
-def parse_locations(value: Any) -> list[str]:
-    """Return the names in a list, or in a text such as ``az1, az2``. Raises ``ValueError`` with the remedy."""
-    entries = value if isinstance(value, list | tuple) else [value]
-    names = [name.strip() for entry in entries if isinstance(entry, str) for name in entry.split(",")]
-    if not names or not all(names) or not all(isinstance(entry, str) for entry in entries):
+def _distinct_locations(entries: tuple[str, ...]) -> tuple[str, ...]:
+    if not entries or not all(map(split_names, entries)):
         raise ValueError("write a location's name, or a list such as [az1, az2]; null means all locations")
-    return list(dict.fromkeys(names))
+    return tuple(dict.fromkeys(name for entry in entries for name in split_names(entry)))
 
 
-Locations = Annotated[tuple[str, ...], BeforeValidator(parse_locations, json_schema_input_type=str | list[str])]
+Locations = Annotated[Names, AfterValidator(_distinct_locations)]
 
 
 class LocationChoice(BaseModel):

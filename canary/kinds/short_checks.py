@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field, JsonValue
 from canary.config.checks import Check
 from canary.kinds.registry import KINDS, AnyCheck, expand_shorthand
 from fivenines_core.io.quantities import parse_seconds
+from fivenines_core.model.input_kinds import Duration
 from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public, Unset, fields_with
 
 UNNAMED = "unnamed"
@@ -51,10 +52,10 @@ class ShortCheck(BaseModel):
         description="The expected status, text that the body must contain, or JSON paths with their expected "
         "values. For a dns:// check, the expected records.",
     )
-    every: Annotated[str | float | None, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
+    every: Annotated[str | float | None, Duration.SECONDS, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         None, description="The interval between probes, such as 10s. Defaults to the service's setting."
     )
-    within: Annotated[str | float | None, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
+    within: Annotated[str | float | None, Duration.TIMEOUT, Holds.PUBLIC, NeededBy.INVENTORY] = Field(
         None, description="The timeout, after which the check fails. Defaults to the service's setting."
     )
     name: Annotated[Public | None, NeededBy.INVENTORY] = Field(

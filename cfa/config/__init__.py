@@ -21,6 +21,7 @@ from cfa.config.mitigation import MitigationConfig
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.text_file import read_text_file
+from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
 from fivenines_core.model.settings import (
@@ -137,8 +138,8 @@ class CfaConfig(Frozen):
     time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC", description="The time zone in which times are shown. It is filled in from the top-level `time_zone`."
     )
-    zones: tuple[Public, ...] = ("az1", "az2", "az3")
-    endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
+    zones: Names = ("az1", "az2", "az3")
+    endpoints: Names = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
         {},
         description="For a canary endpoint that probes the host of a different endpoint, maps the first "
@@ -150,12 +151,12 @@ class CfaConfig(Frozen):
     collector: Url = "http://127.0.0.1:8081"
     collector_token_file: TokenFile | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
-    more_ledgers: tuple[Url, ...] = Field(
+    more_ledgers: Annotated[tuple[Url, ...], ListOf.WORDS] = Field(
         (),
         description="The URLs of further collectors whose stored counts (ledgers) are added up in reports. All "
         "collectors are read with the token in collector_token_file.",
     )
-    feeds: tuple[Url, ...] = Field(
+    feeds: Annotated[tuple[Url, ...], ListOf.WORDS] = Field(
         (),
         description="The URLs of the collectors whose live results (feeds) the alarm engine evaluates. Defaults "
         "to collector and more_ledgers.",

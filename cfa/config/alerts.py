@@ -1,12 +1,13 @@
 """Settings for when a service pages and how its pages describe it: the ``cfa.alerts`` section of ``fivenines.yaml``."""
 
 import re
-from typing import Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Literal
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, BeforeValidator, Field
+from pydantic import AfterValidator, Field
 
 from cfa.config.destinations import Frozen
+from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.settings import Holds, Public
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
@@ -29,18 +30,18 @@ def _validate_link(url: str) -> str:
     return url
 
 
-def _source_names(value: Any) -> Any:
-    """Accept one name in place of a list, and ``counters``, the setting's name, for ``servers``."""
-    names = value if isinstance(value, list | tuple) else [value]
+def _source_names(names: tuple[str, ...]) -> tuple[str, ...]:
+    """Accept ``counters``, the setting's name, for ``servers``."""
     if not names:
         raise ValueError("name at least one of checks, servers and clients")
-    return ["servers" if name == "counters" else name for name in names]
+    return tuple("servers" if name == "counters" else name for name in names)
 
 
-_SourceName = Literal[EvidenceSource, "counters"]
-UptimeSources = Annotated[
-    tuple[EvidenceSource, ...], BeforeValidator(_source_names, json_schema_input_type=_SourceName | list[_SourceName])
-]
+if TYPE_CHECKING:
+    _SourceName = EvidenceSource
+else:
+    _SourceName = Literal[EvidenceSource, "counters"]
+UptimeSources = Annotated[tuple[_SourceName, ...], ListOf.WORDS, AfterValidator(_source_names)]
 Line = Annotated[str, Field(max_length=60), AfterValidator(_validate_line)]
 Link = Annotated[str, Field(max_length=500), AfterValidator(_validate_link)]
 
@@ -83,7 +84,7 @@ class ServiceAlertSettings(AlertSettings):
 
     title: Annotated[Line | None, Holds.PUBLIC] = Field(None, description="The name that people read, in any language.")
     team: Public = Field("", description="The team under which the service is listed. It does not affect routing.")
-    needs: tuple[Public, ...] = Field((), description="The services that this service depends on.")
+    needs: Names = Field((), description="The services that this service depends on.")
     uptime_from: UptimeSources = Field(ALL_SOURCES, description="The sources whose failures count as downtime.")
 
 

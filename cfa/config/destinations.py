@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from cfa.config.hours import Hours
+from fivenines_core.model.input_kinds import ListOf, Names, Recipients, Words
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.settings import (
     CaFile,
@@ -142,14 +143,12 @@ class SmtpConfig(Frozen):
         None, repr=False, description="The password, as ${NAME}, instead of password_file."
     )
     sender: Public = Field(description="The From address of the mails.")
-    recipients: tuple[Public, ...] = Field(min_length=1, max_length=50)
+    recipients: Recipients = Field(min_length=1, max_length=50)
 
     @field_validator("recipients")
     @classmethod
-    def _split_recipients(cls, entries: tuple[str, ...]) -> tuple[str, ...]:
-        return tuple(
-            dict.fromkeys(address.strip() for entry in entries for address in re.split("[,;]", entry.strip(",; ")))
-        )
+    def _remove_repeats(cls, addresses: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(addresses))
 
     @model_validator(mode="after")
     def _check_settings(self) -> Self:
@@ -227,7 +226,7 @@ class Destination(Access):
         None, description=f"PagerDuty's REST API: {PAGERDUTY_API_URL} by default, or https://api.eu.pagerduty.com."
     )
     smtp: SmtpConfig | None = None
-    severities: tuple[NotifiedSeverity, ...] = Field(
+    severities: Annotated[tuple[NotifiedSeverity, ...], ListOf.WORDS] = Field(
         (),
         description="The severities that this destination receives. Defaults to pages only, except for the log, "
         "which gets pages and tickets.",
@@ -334,23 +333,21 @@ class Destination(Access):
 class Route(Frozen):
     """A rule that sends the incidents matching all its conditions to ``to``. An omitted condition matches all."""
 
-    severities: tuple[NotifiedSeverity, ...] = ()
-    scope: dict[str, tuple[str, ...]] = Field(
+    severities: Annotated[tuple[NotifiedSeverity, ...], ListOf.WORDS] = ()
+    scope: dict[str, Names] = Field(
         {},
         description="Maps a key of the incident's scope (the place that fails) to the values that match, for "
         "example zone: [az1, az2]. The value '*' matches any value.",
     )
-    tables: tuple[str, ...] = Field(
+    tables: Names = Field(
         (),
         description="The route matches if one of these tables is in the incident's scope or among the tables that "
         "the incident affects (its blast radius).",
     )
-    categories: tuple[str, ...] = Field(
+    categories: Words = Field(
         (), description="The categories of incident that match: availability, latency, durability or monitoring."
     )
-    to: tuple[Public, ...] = Field(
-        min_length=1, description="The names of the destinations that receive the matching incidents."
-    )
+    to: Names = Field(min_length=1, description="The names of the destinations that receive the matching incidents.")
     ticket_hours: Hours | None = Field(
         None, description="The hours that tickets on this route wait for, such as mon-fri 09:00-18:00."
     )
@@ -362,8 +359,8 @@ class Escalation(Frozen):
     after_seconds: float = Field(
         gt=0, description="How long a page may stay unacknowledged before these destinations are notified."
     )
-    to: tuple[Public, ...] = Field(min_length=1)
-    services: tuple[Public, ...] = Field((), description="The services whose pages are escalated. By default, all are.")
+    to: Names = Field(min_length=1)
+    services: Names = Field((), description="The services whose pages are escalated. By default, all are.")
 
 
 class Heartbeat(Access):

@@ -1,32 +1,41 @@
 """Settings for fire drills: scheduled test pages that check that paging works and is fast enough."""
 
-from typing import Annotated, Literal
+from typing import Annotated
 
-from pydantic import Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from cfa.config.destinations import Frozen
+from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling
+from fivenines_core.model.input_kinds import Words
 from fivenines_core.model.settings import Holds
 from fivenines_core.model.time_zones import TimeZone
 
-Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
-DAYS: tuple[Day, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+
+
+def _clock_time(text: str) -> str:
+    return f"{parse_time_of_day(text):%H:%M}"
+
+
+def _day_names(words: tuple[str, ...]) -> tuple[str, ...]:
+    ranges = plain_spelling(" ".join(words)).split()
+    return tuple(DAYS[day] for word in ranges if word != "and" for day in parse_weekdays(word))
 
 
 class FireDrill(Frozen):
     """A scheduled test page that takes the same routes, outbox and destinations as a real one."""
 
-    at: str = Field(
+    at: Annotated[str, AfterValidator(_clock_time)] = Field(
         "10:00",
-        pattern=r"^([01]\d|2[0-3]):[0-5]\d$",
         description="The time of day at which the test page is sent.",
     )
     time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC", description="The time zone of `at` and `days`. If omitted, the top-level `time_zone` applies."
     )
-    days: tuple[Day, ...] = Field(
+    days: Annotated[Words, AfterValidator(_day_names)] = Field(
         ("tue",),
         min_length=1,
-        description="The days on which the test page is sent: mon, tue, wed, thu, fri, sat or sun.",
+        description="The days on which the test page is sent, such as tue, or mon-fri.",
     )
     scopes: tuple[dict[str, str], ...] = Field(
         (),

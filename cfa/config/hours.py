@@ -3,73 +3,159 @@
 import re
 from datetime import datetime
 from functools import cache
-from typing import Annotated, Any
+from itertools import groupby
+from typing import Annotated, Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator
 
-WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
-_DAY_MINUTES = 24 * 60
-_DAY_GROUPS = {"daily": "mon-sun", "weekdays": "mon-fri", "weekends": "sat-sun"}
-_TIME = re.compile(r"(\d\d?)(?:[:.]([0-5]\d))?([ap]m)?")
+from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling, refuse_time_zone
+from fivenines_core.model.input_kinds import Calendar
+
+_HOUR = 60
+_HALF_DAY = 12 * _HOUR
+_DAY = 24 * _HOUR
+_WEEK = 7 * _DAY
+_EARLIEST_WORK = 6 * _HOUR
+_SHORTEST_SHIFT = 4 * _HOUR
+
+
+class _Span(NamedTuple):
+    """A stretch of a day or of a week, in minutes."""
+
+    start: int
+    length: int
+
+
+class _Group(NamedTuple):
+    """The words for some days, and those for their times. Without days, the times apply daily."""
+
+    days: list[str]
+    times: list[str]
 
 
 def is_within(hours: str, at: float, time_zone: str) -> bool:
     """Return whether the clocks of a time zone show one of these hours at the time ``at``."""
     local = datetime.fromtimestamp(at, ZoneInfo(time_zone))
-    minute = local.weekday() * _DAY_MINUTES + local.hour * 60 + local.minute
-    return any((minute - start) % (7 * _DAY_MINUTES) < length for start, length in _spans(hours))
+    minute = local.weekday() * _DAY + local.hour * _HOUR + local.minute
+    return any((minute - span.start) % _WEEK < span.length for span in _spans_of_week(hours))
+
+
+def hours_doubt(hours: str) -> str | None:
+    """Return a warning if valid hours probably do not mean what their writer thinks."""
+    groups = _groups(hours)
+    for group in groups:
+        for word in group.times:
+            if doubt := _range_doubt(word):
+                return doubt
+    if len(groups) > 1 and not groups[0].days:
+        return f"{groups[0].times[0]} is read as every day; write the days before their times"
+    return None
+
+
+def _range_doubt(word: str) -> str | None:
+    start, length = _span_of_day(word)
+    end = (start + length) % _DAY
+    reading = f"{word} is read as {_clock(start)} to {_clock(end)}"
+    if "m" in word:
+        return None
+    if _may_end_in_the_afternoon(start, end):
+        return f"{reading} on the next day; add am and pm, or end it at {_clock(end + _HALF_DAY)}"
+    if start < _EARLIEST_WORK and start + length < _HALF_DAY and not word.startswith("0"):
+        return f"{reading} in the morning; add am or pm, and write days by their names"
+    return None
 
 
 @cache
-def _spans(hours: str) -> list[tuple[int, int]]:
-    """Return the minute of the week at which each span starts, and its length. Times apply to the days before them."""
-    text = re.sub(r"\s*(?:[-\u2010-\u2015]|\bto\b)\s*", "-", re.sub(r"\s+(?=[ap]m\b)", "", hours.lower()))
-    text = re.sub(r"(?:[\s,;&]|\band\b)+", " ", text).strip() + " "
-    group = r"((?:[a-z]\S* )*+)((?:\d\S* )++)"
-    if not re.fullmatch(f"(?:{group})+", text):
-        raise ValueError("days must be followed by their times")
-    return [
-        (day * _DAY_MINUTES + start, length)
-        for days, times in re.findall(group, text)
-        for word in days.split() or ["daily"]
-        for day in _days(word)
-        for start, length in map(_span, times.split())
-    ]
+def _spans_of_week(hours: str) -> list[_Span]:
+    spans = []
+    for group in _groups(hours):
+        days = [day for word in group.days or ["daily"] for day in parse_weekdays(word)]
+        for start, length in map(_span_of_day, group.times):
+            spans += [_Span(day * _DAY + start, length) for day in days]
+    return spans
 
 
-def _days(word: str) -> list[int]:
-    ends = [end.rstrip(".:") for end in _DAY_GROUPS.get(word, word).split("-", 1)]
-    days = [n for end in ends for n, name in enumerate(WEEKDAYS) if len(end) > 1 and f"{name}s".startswith(end)]
-    if len(days) != len(ends):
-        raise ValueError(f"'{word}' is neither a day nor a range of days")
-    return [(days[0] + offset) % 7 for offset in range((days[-1] - days[0]) % 7 + 1)]
+def _groups(hours: str) -> list[_Group]:
+    """Pair each run of days with its times, which either all follow their days or all precede them."""
+    refuse_time_zone(hours)
+    text = re.sub(r"\b(24[/x]7|always|all day)\b", "0-24", plain_spelling(hours))
+    words = re.sub(r"[,;&]|\b(and|from|on)\b", " ", text).split()
+    if not words:
+        raise ValueError("it is empty")
+    runs = [list(run) for _, run in groupby(words, _is_time)]
+    if _is_time(words[-1]):
+        if _is_time(words[0]):
+            runs.insert(0, [])
+        return list(map(_Group, runs[::2], runs[1::2]))
+    if _is_time(words[0]):
+        return list(map(_Group, runs[1::2], runs[::2]))
+    if len(runs) == 1:
+        return [_Group(words, ["0-24"])]
+    parse_weekdays(words[-1])  # if it is no day at all, say that
+    raise ValueError(f"'{words[-1]}' has no times, although the other days have")
 
 
-def _span(word: str) -> tuple[int, int]:
+def _is_time(word: str) -> bool:
+    return word[0].isdigit()
+
+
+def _span_of_day(word: str) -> _Span:
     first, _, last = word.partition("-")
-    start, end = _minute(first, word), _minute(last, word)
-    may_mean_afternoon = 0 < end < start < 13 * 60 and "m" not in word and not last.startswith("0")
-    if start in (end, _DAY_MINUTES) or may_mean_afternoon or word.count("m") == 1:
-        raise ValueError(f"'{word}' is ambiguous")
-    return start, (end - start) % _DAY_MINUTES or _DAY_MINUTES
+    if not last:
+        raise ValueError(f"'{word}' is not a range of two times of day")
+    start = _minute(first)
+    if re.fullmatch(r"24([:.h]?00)?h?", last):
+        return _Span(start, _DAY - start)
+    end = _minute(last)
+    length = (end - start) % _DAY
+
+    if word.count("m") == 1 and (_lacks_am_or_pm(first) or _lacks_am_or_pm(last)):
+        # 9-5pm is the shorter of its two readings. But 8-9pm may be a long day, and 8-12am may end at noon.
+        length = length % _HALF_DAY or _HALF_DAY
+        start = (end - length) % _DAY if _lacks_am_or_pm(first) else start
+        is_ambiguous = length < _SHORTEST_SHIFT or last == "12am"
+    else:
+        is_ambiguous = _lacks_am_or_pm(last) and _may_end_in_the_afternoon(start, end)
+    if is_ambiguous:
+        raise ValueError(f"'{word}' is ambiguous without am or pm at both ends")
+    if not length:
+        raise ValueError(f"'{word}' ends when it begins")
+    return _Span(start, length)
 
 
-def _minute(time: str, word: str) -> int:
-    if match := _TIME.fullmatch(time):
-        hour = int(match[1]) % 12 + 12 * (match[3] == "pm") if match[3] else int(match[1])
-        if (minute := hour * 60 + int(match[2] or 0)) <= _DAY_MINUTES and not (match[3] and int(match[1]) > 12):
-            return minute
-    raise ValueError(f"'{word}' is not a range of two times of day")
+def _lacks_am_or_pm(time: str) -> bool:
+    return not time.endswith("m") and not time.startswith("0") and _minute(time) < 13 * _HOUR
+
+
+def _may_end_in_the_afternoon(start: int, end: int) -> bool:
+    return 0 < end < start < 13 * _HOUR
+
+
+def _minute(text: str) -> int:
+    time = parse_time_of_day(text)
+    return time.hour * _HOUR + time.minute
+
+
+def _clock(minute: int) -> str:
+    return f"{minute // _HOUR:02}:{minute % _HOUR:02}"
+
+
+def _as_text(value: Any) -> str:
+    if isinstance(value, list):
+        return ", ".join(map(_as_text, value))
+    if isinstance(value, dict):
+        raise ValueError("write the hours as one text, such as mon-fri 09:00-18:00, without a colon after the days")  # noqa: TRY004
+    return str(value)
 
 
 def _validate(value: Any) -> str:
-    hours = ", ".join(map(str, value)) if isinstance(value, list) else str(value)
+    hours = _as_text(value)
     try:
-        _spans(hours)
+        _spans_of_week(hours)
     except ValueError as error:
         raise ValueError(f"{error}; write hours such as 'mon-fri 09:00-18:00, sat 00:00-24:00'") from None
     return hours
 
 
-Hours = Annotated[str, BeforeValidator(_validate, json_schema_input_type=str | list[str])]
+Hours = Annotated[str, BeforeValidator(_validate, json_schema_input_type=str | list[str]), Calendar.HOURS]

@@ -1,70 +1,27 @@
 """Settings for the scheduled availability reports: their schedules, contents, formats and receivers."""
 
-import datetime as dt
 import hashlib
 import importlib.util
 import json
 import re
-from typing import Annotated, Any, Literal, NamedTuple, Self, get_args
+from typing import Annotated, Literal, Self, get_args
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
-from cfa.config.hours import WEEKDAYS
+from cfa.config.report_schedule import ScheduleUnit, parse_every
+from fivenines_core.model.input_kinds import Calendar, ListOf, Names, Recipients
 from fivenines_core.model.settings import Folder, Holds, Public, Url
 from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
 FORMATS: tuple[Format, ...] = get_args(Format)
-ScheduleUnit = Literal["week", "month", "quarter", "year"]
-_CALENDAR_UNITS: tuple[ScheduleUnit, ...] = ("month", "quarter", "year")
-_EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
-
-
-class Every(NamedTuple):
-    """The period that an edition covers, and when it is written: at ``time``, ``days_later`` than the period's end."""
-
-    unit: ScheduleUnit
-    days_later: int
-    time: dt.time
-
-
-def parse_every(text: str) -> Every:
-    """Parse a schedule such as ``Fri at 5 pm``, ``month`` or ``quarter 09:30``."""
-    match = _EVERY.fullmatch(text.strip().lower())
-    if match and (time := _time_of_day(int(match[2] or 8), int(match[3] or 0), match[4])):
-        for unit in _CALENDAR_UNITS:
-            if match[1] == unit:
-                return Every(unit, 0, time)
-        for days_after_monday, weekday in enumerate(WEEKDAYS):
-            if weekday.startswith(match[1]):
-                return Every("week", days_after_monday, time)
-    raise ValueError(
-        f"write a weekday and a time, such as 'monday 08:00', or 'month', 'quarter' or 'year', not {text!r}"
-    )
-
-
-def _time_of_day(hour: int, minute: int, am_or_pm: str | None) -> dt.time | None:
-    if hour > (12 if am_or_pm else 23):
-        return None
-    if am_or_pm:
-        hour = hour % 12 + (12 if am_or_pm == "pm" else 0)
-    return dt.time(hour, minute)
-
-
-def _split_items(value: Any) -> Any:
-    texts = value if isinstance(value, list | tuple) else [value]
-    return [item for text in texts for item in re.split(r"[,;\s]+", str(text)) if item]
-
-
-def _split_formats(value: Any) -> Any:
-    return [item.lower() for item in _split_items(value)]
 
 
 class Receiver(Frozen):
     """One receiver of the report: mail addresses, a mail server, a folder or an S3 bucket."""
 
-    addresses: Annotated[tuple[str, ...], BeforeValidator(_split_items), Holds.PUBLIC] = Field(
+    addresses: Recipients = Field(
         (),
         description="The mail addresses to send the report to. The mail goes through the server of the first mail "
         "destination for notifications, or else through this machine's mail server.",
@@ -98,7 +55,7 @@ class Receiver(Frozen):
 class Schedule(Frozen):
     """The time at which the report of the last week, month, quarter or year is written, and its form."""
 
-    every: Public = Field(
+    every: Annotated[Public, Calendar.SCHEDULE] = Field(
         "monday 08:00",
         description="The weekday and time at which last week's report is written, such as monday 08:00. "
         "With month, or month 09:30, last month's report is written on the first day of each month. "
@@ -109,12 +66,10 @@ class Schedule(Frozen):
         description="The time zone of the schedule and of the report's weeks and days. If omitted, the top-level "
         "`time_zone` applies.",
     )
-    formats: Annotated[tuple[Format, ...], BeforeValidator(_split_formats, json_schema_input_type=str | list[str])] = (
-        Field(
-            (),
-            description="The formats to write in addition to html. Defaults to xlsx, csv and json, and also pdf if "
-            "the pdf extra is installed.",
-        )
+    formats: Annotated[tuple[Format, ...], ListOf.WORDS] = Field(
+        (),
+        description="The formats to write in addition to html. Defaults to xlsx, csv and json, and also pdf if "
+        "the pdf extra is installed.",
     )
     title: Public = Field("", max_length=100, description="The report's heading, which also begins the mail's subject.")
     public: bool = Field(
@@ -145,12 +100,12 @@ class ReportConfig(Schedule):
     """One scheduled report. The console lists it whether or not it has receivers."""
 
     to: tuple[Receiver, ...] = ()
-    services: tuple[Public, ...] = Field(
+    services: Names = Field(
         (),
         description="The services that the report lists even if they have no data. This is filled in from the "
         "top-level `services` section.",
     )
-    only: tuple[str, ...] = Field(
+    only: Names = Field(
         (),
         description="The services and parts to which the report is limited. This is filled in from the report's "
         "`services`.",

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.settings import Folder, NeededBy, Public, SecretFile, TokenFile, Url
 
 
@@ -167,18 +168,20 @@ class ClusterConfig(Frozen):
     """One region: zones, routers, storage nodes, names, tables."""
 
     region: Public = "local"
-    regions: tuple[Annotated[str, Field(pattern=r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")], ...] = Field(
-        (), max_length=5, description="The regions of global tables. `region` is one of them, by default the first."
+    regions: Annotated[tuple[Annotated[str, Field(pattern=r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")], ...], ListOf.WORDS] = (
+        Field(
+            (), max_length=5, description="The regions of global tables. `region` is one of them, by default the first."
+        )
     )
     witness: str | None = Field(None, description="One of three regions, which votes but serves no global table.")
-    zones: Annotated[tuple[Public, ...], NeededBy.ALL] = ("az1", "az2", "az3")
+    zones: Annotated[Words, NeededBy.ALL] = ("az1", "az2", "az3")
     routers_per_zone: int = Field(2, ge=1, le=8)
     nodes_per_zone: int = Field(3, ge=1, le=8)
     loopback: Literal["auto", "many", "single"] = Field(
         "auto",
         description="With many, the addresses are 127.0.<zone>.<n>, as on Linux. With single, only ports of 127.0.0.1 are used, as on macOS. With auto, this is detected.",
     )
-    endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
+    endpoints: Words = ("standard", "fips", "dualstack", "account")
     account: str = "000000000001"
     domain: str = "fivenines.test"
     http_port: int = Field(8000, description="The HTTP port of the first endpoint. The others take the ports after it.")

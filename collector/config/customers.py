@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
+from fivenines_core.model.input_kinds import ListOf, Names, Words
 from fivenines_core.model.settings import Holds, Host, Public
 from fivenines_core.wire.observation import Outcome
 
@@ -30,7 +31,7 @@ class CustomerConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: Public = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
-    ids: tuple[str, ...] = Field(
+    ids: Names = Field(
         (),
         description="The ids by which the customer's applications identify themselves: AWS_CSM_CLIENT_ID, "
         "service.name (OTLP) or job (remote write). The customer's name always matches too.",
@@ -113,7 +114,7 @@ class CustomersConfig(BaseModel):
         ge=4096,
         description="The socket buffer size to request from the kernel for client-side monitoring events.",
     )
-    csm_services: tuple[str, ...] = Field(
+    csm_services: Names = Field(
         ("DynamoDB",),
         description="The AWS services whose client-side monitoring events are used. Events of other services are "
         "only counted as ignored.",
@@ -121,7 +122,7 @@ class CustomersConfig(BaseModel):
     endpoints: dict[str, str] = Field(
         {}, description="Maps the host or host:port that applications call to the name of an endpoint."
     )
-    service_hosts: dict[str, tuple[CalledHost, ...]] = Field(
+    service_hosts: dict[str, Annotated[tuple[CalledHost, ...], ListOf.WORDS]] = Field(
         {},
         description="Maps a service to the hosts at which its clients call it, for OpenTelemetry's HTTP client "
         "metrics. This is filled in from each service's `clients.hosts`.",
@@ -129,7 +130,7 @@ class CustomersConfig(BaseModel):
     counters: tuple[CounterRule, ...] = Field(
         DEFAULT_RULES, description="The Prometheus counters to ingest from remote write."
     )
-    replica_labels: tuple[str, ...] = Field(
+    replica_labels: Words = Field(
         ("__replica__", "prometheus_replica"),
         description="The external labels in which the two Prometheus servers of a high-availability pair differ. "
         "A sample that both servers send is counted once.",

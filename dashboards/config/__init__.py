@@ -1,12 +1,14 @@
 """The console and Grafana settings in ``fivenines.yaml``."""
 
 from dataclasses import replace
+from ipaddress import ip_interface
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, field_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, IPvAnyNetwork
 from pydantic.json_schema import SkipJsonSchema
 
+from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
@@ -22,6 +24,26 @@ class Frozen(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
+def _networks(entries: Any) -> Any:
+    if not isinstance(entries, list):
+        return entries
+    networks = []
+    for entry in map(str, entries):
+        networks += ["127.0.0.1", "::1"] if entry.lower() == "localhost" else [_checked_network(entry)]
+    return networks
+
+
+def _checked_network(text: str) -> str:
+    try:
+        interface = ip_interface(text)
+    except ValueError:
+        remedy = "write it like 10.0.0.5 or 10.0.0.0/24, without a name or a port"
+        raise ValueError(f"{text!r} is not an IP address or a network; {remedy}") from None
+    if int(interface.ip) != int(interface.network.network_address):
+        raise ValueError(f"{text} is ambiguous; write {interface.ip} for one proxy, or {interface.network} for all")
+    return text
+
+
 class ProxyLogin(Frozen):
     """Single sign-on through a proxy, such as oauth2-proxy, that names the user in a header."""
 
@@ -32,18 +54,13 @@ class ProxyLogin(Frozen):
     groups_separator: Literal[",", "|", ";", " "] | None = Field(
         None, description="The sign between two groups. By default it is a comma, and in X-authentik-groups also |."
     )
-    trusted_proxies: tuple[IPvAnyNetwork, ...] = Field(
+    trusted_proxies: Annotated[tuple[IPvAnyNetwork, ...], BeforeValidator(_networks), ListOf.WORDS] = Field(
         min_length=1, description="The addresses or networks from which these headers count."
     )
-    operators: tuple[str, ...] = Field((), description="The users and groups that may act. Everybody else may read.")
+    operators: Names = Field((), description="The users and groups that may act. Everybody else may read.")
     token_file: TokenFile | None = Field(
         None, description="The file of cfa.operator_token_file, with which the console acts for them. `up` sets it."
     )
-
-    @field_validator("trusted_proxies", "operators", mode="before")
-    @classmethod
-    def _accept_one(cls, value: object) -> object:
-        return [value] if isinstance(value, str) else value
 
     def groups_in(self, header: str) -> list[str]:
         """Return the groups in a value of ``groups_header``.
@@ -95,7 +112,7 @@ class ConsoleConfig(Frozen):
     """It is derived from ``status_pages``."""
     has_subscriptions: SkipJsonSchema[bool] = False
     """True if visitors can subscribe to the open status pages. It is derived from the mail server and ``status_url``."""
-    public_services: tuple[str, ...] = Field(
+    public_services: Names = Field(
         (),
         max_length=100,
         description="The services that the /status page shows without a login. If empty, the page shows all "

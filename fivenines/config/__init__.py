@@ -50,6 +50,7 @@ from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list, locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import with_units
+from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
@@ -67,14 +68,14 @@ class TrafficConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    tables: tuple[str, ...] = ("orders", "sessions")
+    tables: Words = ("orders", "sessions")
     requests_per_second: float = Field(
         4.0, ge=0, description="The request rate over all tables together. 0 turns the sample traffic off."
     )
     admin_host: Host = "127.0.0.1"
     admin_port: int = Field(8094, ge=1, le=65535)
     admin_token_file: TokenFile | None = None
-    routers: tuple[str, ...] = Field(
+    routers: Annotated[tuple[str, ...], ListOf.WORDS] = Field(
         (),
         description="The base URLs of the demo database's routers (front-end servers), which are used in turn. "
         "`fivenines up` fills this in.",

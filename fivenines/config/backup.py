@@ -6,8 +6,9 @@ from typing import Annotated, Any, Self
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator, model_validator
 
 from cfa.config.destinations import checked_url
-from fivenines.config.durations import parse_seconds
+from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.input_kinds import Duration, Target
 from fivenines_core.model.settings import Holds, Public, Url
 
 MIN_INTERVAL_SECONDS = 60.0
@@ -33,10 +34,12 @@ class BackupConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    to: Public = Field(description="The folder or s3://BUCKET/PREFIX that receives the backups.")
-    every: Annotated[float, BeforeValidator(_parse_interval, json_schema_input_type=str | float), Holds.PUBLIC] = Field(
-        86400.0, description="The time from one backup to the next, such as 24h."
+    to: Annotated[Public, Target.BACKUPS] = Field(
+        description="The folder or s3://BUCKET/PREFIX that receives the backups."
     )
+    every: Annotated[
+        float, BeforeValidator(_parse_interval, json_schema_input_type=str | float), Duration.MINUTES, Holds.PUBLIC
+    ] = Field(86400.0, description="The time from one backup to the next, such as 24h.")
     keep: int = Field(14, ge=1, description="The number of scheduled backups to keep. Older ones are deleted.")
     endpoint_url: Url | None = Field(None, description="The URL of the S3 endpoint, for a bucket that is not at AWS.")
     region: Public | None = Field(None, description="The region of the bucket. If omitted, it is looked up.")
@@ -59,5 +62,7 @@ def _expand(value: Any) -> Any:
     return {"to": value} if isinstance(value, str) else value
 
 
-Backup = Annotated[BackupConfig, BeforeValidator(_expand, json_schema_input_type=str | BackupConfig)]
+Backup = Annotated[
+    BackupConfig, BeforeValidator(_expand, json_schema_input_type=Annotated[str, Target.BACKUPS] | BackupConfig)
+]
 """The settings, or only the value of ``to``."""

@@ -3,12 +3,17 @@
 from collections import Counter
 from typing import Any
 
+from pydantic import BeforeValidator
+
 
 def as_nonempty_list(value: Any) -> Any:
     """Wrap a single value in a list; reject an empty value."""
     if not value:
         raise ValueError("name at least one")
     return value if isinstance(value, list) else [value]
+
+
+NOT_EMPTY = BeforeValidator(as_nonempty_list)
 
 
 def as_zone_mapping(value: Any) -> Any:

@@ -14,7 +14,8 @@ from canary.config.names import host_and_port
 from collector.config.customers import CalledHost, CustomersConfig
 from collector.config.scrape import CountedRequests, Matching, Selector
 from collector.config.scrape_access import ScrapeAccess
-from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
+from fivenines.config.by_zone import NOT_EMPTY, as_zone_mapping, require_unique_addresses
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.masking import path_fingerprint, without_secrets
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -40,7 +41,8 @@ def _metrics_url(value: Any) -> str:
 
 _MetricsUrls = Annotated[
     tuple[Annotated[str, BeforeValidator(_metrics_url)], ...],
-    BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str]),
+    ListOf.WORDS,
+    NOT_EMPTY,
 ]
 
 
@@ -50,7 +52,7 @@ class Counters(ScrapeAccess, CountedRequests):
     scrape: Annotated[
         dict[str, _MetricsUrls],
         AfterValidator(require_unique_addresses),
-        BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
+        BeforeValidator(as_zone_mapping, json_schema_input_type=_MetricsUrls | dict[str, _MetricsUrls]),
     ] = Field(
         {},
         description="The metrics URL of each server that counts the requests, or a mapping from each zone to its "
@@ -87,10 +89,7 @@ class Clients(Counters):
     bad: Matching | None = Field(  # type: ignore[assignment]
         None, description='The labels of the requests that failed, such as outcome!="ok".'
     )
-    hosts: (
-        Annotated[tuple[CalledHost, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])]
-        | None
-    ) = Field(
+    hosts: Annotated[tuple[CalledHost, ...], ListOf.WORDS, NOT_EMPTY] | None = Field(
         None,
         description="The hosts at which clients call the service, each with or without a port. The OpenTelemetry HTTP "
         "client metrics with such a server.address are counted. It takes the place of all other settings.",

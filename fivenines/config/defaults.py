@@ -8,8 +8,9 @@ from canary.config.connection import ProxySettings
 from canary.config.locations import LocationChoice
 from canary.web.request import Follow
 from cfa.config.alerts import ServiceSettings
-from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
+from fivenines_core.io.quantities import parse_seconds
+from fivenines_core.model.input_kinds import Duration
 from fivenines_core.model.settings import CaFile, Holds, Inherited, NeededBy, Public, fields_with
 
 
@@ -24,8 +25,8 @@ def _parse_reminder(value: Any) -> float:
         return 0.0
     try:
         return parse_seconds(value)
-    except ValueError:
-        raise ValueError(f"write a duration such as 30m or 4h, or off, not '{value}'") from None
+    except ValueError as error:
+        raise ValueError(f"{error}, or off") from None
 
 
 Objective = Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)]
@@ -40,10 +41,10 @@ class Defaults(ServiceSettings, ProxySettings, LocationChoice):
     objective: Annotated[Objective | None, Holds.PUBLIC] = Field(
         None, description="The availability target, such as 99.9 % or 0.999. Defaults to cfa.objectives.default."
     )
-    every: Annotated[PositiveSeconds | None, Holds.PUBLIC] = Field(
+    every: Annotated[PositiveSeconds | None, Duration.SECONDS, Holds.PUBLIC] = Field(
         None, description="The interval between probes of each check, such as 10s. Defaults to canary.cadence_seconds."
     )
-    within: Annotated[PositiveSeconds | None, Holds.PUBLIC] = Field(
+    within: Annotated[PositiveSeconds | None, Duration.TIMEOUT, Holds.PUBLIC] = Field(
         None, description="The timeout of each check, such as 10s. Defaults to canary.deadline_seconds."
     )
     ca_file: Annotated[CaFile | None, NeededBy.PROBES] = Field(
@@ -66,12 +67,12 @@ class Defaults(ServiceSettings, ProxySettings, LocationChoice):
     min_days: Annotated[float | None, NeededBy.PROBES, Inherited.IF_NOT_WRITTEN] = Field(
         None, ge=0, description="A ticket is opened when a certificate expires in fewer than this many days."
     )
-    page_after: Annotated[_Seconds | None, Holds.PUBLIC] = Field(
+    page_after: Annotated[_Seconds | None, Duration.SECONDS, Holds.PUBLIC] = Field(
         None,
         description="How long checks must fail before they page, such as 2m. If unset, the time is derived from "
         "the availability objective.",
     )
-    remind: Annotated[_Reminder | None, Holds.PUBLIC] = Field(
+    remind: Annotated[_Reminder | None, Duration.MINUTES, Holds.PUBLIC] = Field(
         None, description="The time between repeats of an unacknowledged page, or off for no repeats. Defaults to 1h."
     )
     team: Annotated[Public | None, NeededBy.ALL] = Field(

@@ -7,13 +7,14 @@ from http import HTTPStatus
 from canary.web.conditions import TYPOGRAPHIC_QUOTES
 from canary.web.shorthand import is_quoted_status
 from cfa.config import CfaConfig
+from fivenines.config.kind_doubts import kind_doubts
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.validation_errors import locate, written_key
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.input_kinds import ListOf
+from fivenines_core.model.name_lists import split_words
 from fivenines_core.model.settings import Holds
 
-MAX_BARE_TIMEOUT_SECONDS = 120
-MIN_INTERVAL_MS = 100
 _STATUS_LIST = re.compile(r"[1-5](\d\d|xx)(\s*(,|\bor\b|\|)\s*[1-5](\d\d|xx))+")
 _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
 _STATUS_LINE = re.compile(r"(?i)(?:HTTP(?:/[\d.]+)? |status:? )?([1-5]\d\d)[ (-]*([a-z -]*)\)?")
@@ -28,7 +29,8 @@ def mistakes(tree: Node, shape: SchemaShape) -> Iterator[str]:
     """Yield an error for each value that would be misread, and for a secret in the file."""
     for path, leaf in tree.leaves():
         setting = shape.at(path)
-        if _TWO_URLS.match(leaf.text()) and not setting.marks & _FREE_TEXT:
+        entries = split_words(leaf.text()) if ListOf.WORDS in setting.marks else [leaf.text()]
+        if any(map(_TWO_URLS.match, entries)) and not setting.marks & _FREE_TEXT:
             yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
         if _VARIABLE_AS_HOST.fullmatch(leaf.text()) and not setting.marks & _FREE_TEXT:
             yield leaf.message(path, "a host name has no $; for a variable, write ${NAME}")
@@ -49,9 +51,11 @@ def doubts(tree: Node, shape: SchemaShape, cfa: CfaConfig) -> Iterator[str]:
         is_free = bool(shape.at(path).marks & _FREE_TEXT)
         if path[-1] == "notify" and leaf.is_null and not is_free:
             yield leaf.message(path, "it is empty, so it notifies nobody; add a destination, or remove it")
-        if path[0] in ("services", "defaults") and not is_free and (doubt := _doubt(path[-1], leaf)):
+        if path[0] in ("services", "defaults") and not is_free and (doubt := _url_doubt(leaf.text())):
             yield leaf.message(path, doubt)
         if doubt := _setting_doubt(tree, path, leaf):
+            yield leaf.message(path, doubt)
+        for doubt in kind_doubts(leaf, shape.at(path)):
             yield leaf.message(path, doubt)
     yield from _unreachable_latency_limits(tree, cfa)
 
@@ -64,8 +68,6 @@ def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
         return "the slashes are part of this pattern; remove them, or write [/] if the text has them"
     if setting in ("expect", "expect_body", "lacks") and has_wrong_quotes:
         return 'the typographic quotes are part of this text; write straight ones: "…"'
-    if setting == "time_zone" and re.fullmatch(r"(?i)etc/gmt[-+][1-9]\d?", text):
-        return "in such a name, + means behind UTC and - ahead of it; write a city, such as Europe/Berlin"
     if setting == "json" and leaf.plain and re.match(r"\w+[:=](?!//)", text):
         return "this is sent as one text; for keys and values, write a colon and a blank after each key"
     return _status_doubt(tree, path, leaf) if setting == "expect" and "expect" in path[2:][-2:] else None
@@ -90,25 +92,12 @@ def _lacks_http_status(tree: Node, path: KeyPath) -> bool:
     return is_http and check.keys().isdisjoint(("status", "expect_status"))
 
 
-def _doubt(key: str | int, leaf: Node) -> str | None:
-    text = leaf.text()
-    if key == "every" and (match := re.fullmatch(r"([0-9]{1,9}) ?ms", text)) and int(match[1]) < MIN_INTERVAL_MS:
-        return f"{text} means milliseconds, a heavy load on the service; for minutes write {match[1]}m"
+def _url_doubt(text: str) -> str | None:
     if re.fullmatch(r"\w+://\S+\s+", text):
         return "this URL ends with a blank, which is sent as part of it; remove it, or write %20"
     if _POSSIBLE_LOGIN.match(text):
         return "this @ is read as part of the path; write it as %40, or for a login use username and password_file"
-    return _bare_number_doubt(key, text)
-
-
-def _bare_number_doubt(key: str | int, text: str) -> str | None:
-    """Warn of a bare number that looks like milliseconds."""
-    if not re.fullmatch(r"[0-9]{1,9}", text):
-        return None
-    number = int(text)
-    is_long_timeout = key == "within" and number > MAX_BARE_TIMEOUT_SECONDS
-    is_odd_interval = key in ("every", "page_after") and number >= 500 and number % 500 == 0 and number % 3600 != 0
-    return f"{text} is read as seconds; write {text}ms or {text}s" if is_long_timeout or is_odd_interval else None
+    return None
 
 
 def _unreachable_latency_limits(tree: Node, cfa: CfaConfig) -> Iterator[str]:

@@ -5,7 +5,8 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
 from cfa.config.jobs import DEFAULT_GRACE_SECONDS, Cron
-from fivenines.config.durations import parse_seconds
+from fivenines_core.io.quantities import parse_seconds
+from fivenines_core.model.input_kinds import Duration
 from fivenines_core.model.ping_token import ping_token_digest, validate_ping_token
 from fivenines_core.model.settings import Holds, NeededBy, TokenFile
 from fivenines_core.model.time_zones import TimeZone
@@ -19,7 +20,7 @@ def _parse_duration(value: Any) -> float:
     return seconds
 
 
-_Duration = Annotated[float, BeforeValidator(_parse_duration, json_schema_input_type=str | float)]
+_Duration = Annotated[float, BeforeValidator(_parse_duration, json_schema_input_type=str | float), Duration.MINUTES]
 
 
 class JobHeartbeat(BaseModel):

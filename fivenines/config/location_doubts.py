@@ -3,13 +3,13 @@
 import difflib
 from collections.abc import Iterator
 
-from canary.config.locations import parse_locations
 from canary.config.share import withheld_message
 from cfa.config import CfaConfig
 from fivenines.config.check_locations import node_at
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.model.name_lists import split_names
 
 
 def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, ...]) -> Iterator[str]:
@@ -18,7 +18,7 @@ def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, 
     for owner in owners:
         node = node_at(tree, (*owner, "from"))
         for entry in node.as_list() if node else ():
-            for name in parse_locations(entry.text()):
+            for name in split_names(entry.text()):
                 if name not in locations:
                     yield entry.message((*owner, "from"), _unknown_location(name, locations))
 

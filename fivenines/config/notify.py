@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, create_model, model_validator
 
 from cfa.config.destinations import KINDS, Destination, SmtpConfig, is_mail_address
+from fivenines_core.model.input_kinds import ListOf, Recipients
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.settings import Holds, NeededBy, Public
 
@@ -49,7 +50,7 @@ class ShortMail(BaseModel):
 
     model_config = ConfigDict(extra="allow", defer_build=True)
 
-    to: Public | list[Public] | None = Field(None, description="The recipients.")
+    to: Recipients | None = Field(None, description="The recipients.")
     server: Public | None = Field(None, description="The mail server, as HOST or HOST:PORT.")
     sender: Public | None = Field(
         None, alias="from", description="The From address. Defaults to username, if that is a mail address."
@@ -61,14 +62,14 @@ def _expand_mail(value: Any) -> dict[str, Any]:
     values: dict[str, Any] = _expand("smtp", value if isinstance(value, dict) else {"to": value})
     if "smtp" in values:
         return values
-    recipients = as_list(values.get("to") or [])
+    recipients = ListOf.RECIPIENTS.entries(as_list(values.get("to") or []))
     if not recipients:
         raise ValueError("say to whom: {to: ops@example.org, server: mail.example.org}")
     server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
     host = server.hostname or ""
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
     login = str(values.get("username"))  # Microsoft 365 lets a login send only as itself
-    sender = login if is_mail_address(login) else f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
+    sender = login if is_mail_address(login) else f"fivenines@{str(recipients[0]).rpartition('@')[2]}"
     smtp = {"host": host, "port": server.port, "security": security, "sender": values.get("from", sender)}
     smtp_keys = ("security", "username", "password", "password_file", "ca_file")
     smtp_overrides = {key: values[key] for key in smtp_keys if key in values}
@@ -78,7 +79,7 @@ def _expand_mail(value: Any) -> dict[str, Any]:
 
 Mail = Annotated[
     Destination,
-    BeforeValidator(_expand_mail, json_schema_input_type=Public | list[Public] | ShortMail | Destination | SmtpConfig),
+    BeforeValidator(_expand_mail, json_schema_input_type=Recipients | ShortMail | Destination | SmtpConfig),
 ]
 
 

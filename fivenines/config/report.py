@@ -7,10 +7,11 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
-from fivenines.config.notify import Mail
+from fivenines.config.notify import Mail, as_list
+from fivenines.config.report_targets import split_targets, target_settings
 from fivenines.config.status_pages import name_problem
 from fivenines_core.io.yaml_node import KeyPath
-from fivenines_core.io.yaml_values import expand_home
+from fivenines_core.model.input_kinds import ListOf, Target
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.settings import Holds, Public
 
@@ -32,22 +33,21 @@ def _expand_receiver(value: Any) -> Any:
             return {"addresses": to}
         case {"mail": str() | list() as to} if len(value) == 1:
             return {"addresses": to}
-        case str() if value.startswith("s3://"):
-            return {"bucket": value}
-        case str() if "@" in value and "/" not in value:
-            return {"addresses": value.removeprefix("mailto:")}
         case str():
-            folder = value.removeprefix("file://")
-            if not folder or "://" in folder or ("." in folder.strip(".") and "/" not in folder):
-                raise ValueError("write a mail address (boss@example.org), a folder (./reports) or s3://BUCKET/PREFIX")
-            return {"folder": expand_home(folder)}
+            return target_settings(value)
     return value
 
 
-def _as_list(value: Any) -> Any:
-    return value if isinstance(value, list) else [] if value is None else [value]
+def _list_receivers(value: Any) -> list[Any]:
+    if value is None:
+        return []
+    receivers: list[Any] = []
+    for entry in as_list(value):
+        receivers += split_targets(entry) if isinstance(entry, str) else [entry]
+    return receivers
 
 
+_Written = Annotated[Public, Target.REPORTS] | To
 _To = Annotated[To, BeforeValidator(_expand_receiver)]
 
 
@@ -55,13 +55,13 @@ class ReportEntry(Schedule):
     """The schedule, content and recipients of one report (docs/guide/report.md)."""
 
     to: Annotated[
-        tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=Public | To | list[Public | To])
+        tuple[_To, ...], BeforeValidator(_list_receivers, json_schema_input_type=_Written | list[_Written])
     ] = Field(
         (),
         description="The mail addresses, folders or s3://BUCKET/PREFIX locations that receive the report. If "
         "empty, the report is only listed in the console.",
     )
-    services: Annotated[tuple[str, ...], Field(min_length=1), Holds.PUBLIC] | None = Field(
+    services: Annotated[tuple[str, ...], Field(min_length=1), ListOf.NAMES, Holds.PUBLIC] | None = Field(
         None,
         description="The services, or parts such as api/acme, to which the report is limited. By default, it has all.",
     )

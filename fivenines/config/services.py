@@ -26,12 +26,13 @@ from canary.kinds.short_checks import (
     inheritable_settings,
 )
 from cfa.config.alerts import Line, UptimeSources
-from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
+from fivenines.config.by_zone import NOT_EMPTY, as_nonempty_list, as_zone_mapping, require_unique_addresses
 from fivenines.config.counters import Clients, Counters, counter_settings
 from fivenines.config.defaults import SHARED_OPTIONS, Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
 from fivenines.config.slow import Slow
+from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.settings import Holds, NeededBy, Public, TokenFile
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
@@ -71,10 +72,6 @@ def own_check_keys(keys: Collection[str]) -> list[str]:
     return [*own, "table"] if has_table and own != ["url"] else own
 
 
-def _as_list(value: Any) -> Any:
-    return [value] if isinstance(value, str) else value
-
-
 def _require_mapping(value: Any) -> Any:
     if not isinstance(value, dict):
         raise ValueError("each service has a name: {shop: https://shop.example/health}")  # noqa: TRY004 -- pydantic needs a ValueError
@@ -86,11 +83,11 @@ def _validate_endpoint_url(url: str) -> str:
     return url
 
 
-_Addresses = Annotated[tuple[Address, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])]
+_Addresses = Annotated[tuple[Address, ...], ListOf.WORDS, NOT_EMPTY]
 _Zones = Annotated[
     dict[str, _Addresses],
     AfterValidator(require_unique_addresses),
-    BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
+    BeforeValidator(as_zone_mapping, json_schema_input_type=_Addresses | dict[str, _Addresses]),
 ]
 _CheckInput = Annotated[str | ShortCheck | AnyCheck, NeededBy.PROBES]
 _Check = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=_CheckInput)]
@@ -109,7 +106,7 @@ class Service(Defaults):
     )
     was: Annotated[
         tuple[Annotated[str, AfterValidator(_validate_service_name)], ...],
-        BeforeValidator(_as_list, json_schema_input_type=str | list[str]),
+        ListOf.NAMES,
         Holds.PUBLIC,
     ] = Field(
         (),
@@ -130,9 +127,7 @@ class Service(Defaults):
     url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str), NeededBy.PROBES] | None = Field(
         None, description="The URL to check. This is short for listing the URL first in `checks`."
     )
-    needs: Annotated[
-        tuple[str, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str]), Holds.PUBLIC
-    ] = Field(
+    needs: Words = Field(
         (),
         description="The services that this service depends on. If they fail together with this service, a single "
         "page names the cause.",
@@ -168,7 +163,8 @@ class Service(Defaults):
     )
     replicas: Annotated[
         tuple[RegionName, ...],
-        BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str]),
+        ListOf.WORDS,
+        NOT_EMPTY,
         Holds.PUBLIC,
         NeededBy.PROBES,
     ] = Field(

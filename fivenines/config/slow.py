@@ -5,8 +5,8 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from fivenines.config.durations import parse_duration
 from fivenines.config.ratios import parse_objective
+from fivenines_core.io.quantities import parse_duration
 from fivenines_core.model.settings import Holds
 
 

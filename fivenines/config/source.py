@@ -16,8 +16,9 @@ from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
-from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home, values_of
+from fivenines_core.model.input_kinds import ListOf, Target
 from fivenines_core.model.masking import register_secrets, without_secrets
 
 
@@ -32,6 +33,7 @@ class Source:
         self._environ = dict(os.environ)
         self._includes = Includes(self._environ)
         self.written = self._includes.parse(text, Path(name))
+        _keep_lines_of_lists(self.written, shape)
         if purpose.saved_variables is not None:
             self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
         self._rejected_stand_ins: Counter[KeyPath] = Counter()
@@ -89,6 +91,13 @@ class Source:
             self._zone,
             {use.path: use.name for use in self._variables.unset},
         )
+
+
+def _keep_lines_of_lists(tree: Node, shape: SchemaShape) -> None:
+    """Put the line breaks back into each list that is written as lines without dashes."""
+    for path, leaf in tree.leaves():
+        if leaf.unfolded and shape.at(path).marks & {ListOf.WORDS, ListOf.NAMES, ListOf.RECIPIENTS, Target.REPORTS}:
+            leaf.value = leaf.unfolded
 
 
 def _unset_message(use: Use) -> str:

@@ -10,6 +10,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Dis
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines.config.misfits import unknown_service
 from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
@@ -31,13 +32,6 @@ def _check_name(name: str) -> str:
     return name
 
 
-def _split_at_commas(value: Any) -> Any:
-    """Turn ``api/acme, shop`` into a list. The entries of a list stay whole, as a tenant's name may have a comma."""
-    if not isinstance(value, str):
-        return value
-    return [name.strip() for name in value.split(",") if name.strip()]
-
-
 def _on_one_line(title: str) -> str:
     """Remove line breaks, because the title is also in the subjects of mails."""
     if not title.strip():
@@ -50,15 +44,13 @@ def _form_of(value: Any) -> str:
 
 
 _PageName = Annotated[str, AfterValidator(_check_name)]
-_Names = Annotated[
-    tuple[str, ...], Field(min_length=1), BeforeValidator(_split_at_commas, json_schema_input_type=str | list[str])
-]
+_Names = Annotated[tuple[str, ...], Field(min_length=1), ListOf.NAMES]
 _Headings = Annotated[dict[str, _Names], Field(min_length=1), Tag("with headings")]
 _Entry = Annotated[Annotated[str, Tag("without headings")] | _Headings, Discriminator(_form_of)]
 _Entries = Annotated[
     tuple[_Entry, ...],
     Field(min_length=1),
-    BeforeValidator(_split_at_commas, json_schema_input_type=str | list[_Entry]),
+    ListOf.NAMES,
     Tag("without headings"),
 ]
 

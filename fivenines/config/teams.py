@@ -11,6 +11,7 @@ from cfa.config.destinations import Destination, Frozen
 from cfa.config.hours import Hours
 from fivenines.config.defaults import PositiveSeconds
 from fivenines.config.notify import Notices, as_list
+from fivenines_core.model.input_kinds import Duration, Words
 from fivenines_core.model.settings import Holds
 
 
@@ -25,10 +26,10 @@ def _validate_name(name: str) -> str:
 class EscalationStep(Frozen):
     """Further teams to page when nobody has acknowledged in time."""
 
-    after: Annotated[PositiveSeconds, Holds.PUBLIC] = Field(description="The time since the page, such as 10m.")
-    to: Annotated[tuple[str, ...], BeforeValidator(as_list, json_schema_input_type=str | list[str]), Holds.PUBLIC] = (
-        Field(min_length=1, description="The team to page, or a list of them.")
+    after: Annotated[PositiveSeconds, Duration.MINUTES, Holds.PUBLIC] = Field(
+        description="The time since the page, such as 10m."
     )
+    to: Words = Field(min_length=1, description="The team to page, or a list of them.")
 
 
 class Team(Frozen):

@@ -3,12 +3,13 @@
 import asyncio
 import random
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Annotated, Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import CaFile, CertificateFile, KeyFile, SecretFile, TokenFile
 
 if TYPE_CHECKING:
@@ -20,7 +21,7 @@ class NatsAccess(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    servers: tuple[str, ...] = Field(
+    servers: Annotated[tuple[str, ...], ListOf.WORDS] = Field(
         min_length=1, description="One or more servers of a NATS cluster, as nats://host:4222 or tls://host:4222."
     )
     token_file: TokenFile | None = Field(None, description="The file with the NATS server's authorization token.")

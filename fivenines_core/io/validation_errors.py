@@ -37,7 +37,6 @@ _MESSAGES = {
 }
 """Message templates by pydantic's error type, or by the first word of that type."""
 _PATTERNS = {
-    r"^([01]\d|2[0-3]):[0-5]\d$": "write a time of day such as 09:30 or 18:00",
     "^[^/]+$": "write a name without /",
 }
 _KEYS_OF_OTHER_TOOLS = {
@@ -108,19 +107,24 @@ def _format_error(error: Mapping[str, Any], tree: Node, shape: SchemaShape) -> s
     if error["type"] == "missing":
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
-        message = _unknown_key_message(error["loc"], parent)
+        message = _unknown_key_message(error["loc"], node, parent)
     else:
         message = _with_variables_as_written(_error_message(error, shape), node)
     return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
 
 
-def _unknown_key_message(location: KeyPath, parent: SchemaShape) -> str:
+def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) -> str:
     key = str(location[-1])
     if location[:1] == ("services",) and len(location) == 3 and key in parent.keys:
         return "this is a setting of one check; move it into an entry of checks"
     if location[:1] == ("services",) and re.fullmatch("(?i)(en|dis)abled?|paused?|active|skip", key):
         return "no such key; to pause a service, comment it out, or mute it with 'fivenines silence add'"
-    return f"no such key{_suggest_key(key, parent.keys_of(location))}"
+    suggestion = _suggest_key(key, parent.keys_of(location))
+    if value.is_null and key[:1].isdigit():
+        return "no such key; a comma within {…} begins a new key, so write decimals with a point, and lists in […]"
+    if value.is_null:
+        return f"no such key (a comma within {{…}} begins a new key, so write lists in […]){suggestion}"
+    return f"no such key{suggestion}"
 
 
 def _with_variables_as_written(message: str, node: Node) -> str:
@@ -164,8 +168,6 @@ def _describe_pattern(pattern: str) -> str:
 
 @lru_cache(maxsize=256)
 def _suggest_key(key: str, keys: frozenset[str]) -> str:
-    if key[:1].isdigit():
-        return "; a comma within {…} begins a new key, so write decimals with a point"
     known, lowered = sorted(keys - {key}), key.lower()
     close = [candidate for candidate in known if candidate.rpartition("_")[0] == lowered]
     close += [

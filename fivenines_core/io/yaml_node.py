@@ -28,6 +28,8 @@ class Node:
     size: int = 1
     depth: int = 1
     filled: dict[str, str] | None = None
+    unfolded: str | None = None
+    """An unquoted scalar of several lines with its line breaks, which YAML replaces by blanks in ``value``."""
 
     def message(self, path: KeyPath, text: str) -> str:
         """Return ``file:line: key: text`` for this node, which lies at ``path``."""

@@ -85,6 +85,7 @@ class _Composer:
 
     def __init__(self, text: str, file: str, parser: Any) -> None:
         self._events: Iterator[Any] = yaml.parse(text, parser)
+        self._lines = text.splitlines()
         self._file = file
         self._anchors: dict[str, Node] = {}
         self._alias_budget = 100_000 + len(text)
@@ -105,6 +106,8 @@ class _Composer:
         if isinstance(event, yaml.ScalarEvent):
             node.value, node.size = event.value, 1 + len(event.value) // 100
             node.plain = tag in _OTHER_TAGS if tag else not event.style
+            if not event.style and event.end_mark.line > event.start_mark.line:
+                node.unfolded = self._unfold(event)
             if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):
                 raise node.error("typographic quotes", 'write straight ones: "…"')
         else:
@@ -119,6 +122,13 @@ class _Composer:
         if event.anchor:
             self._anchors[event.anchor] = node
         return node
+
+    def _unfold(self, event: Any) -> str:
+        """Return an unquoted scalar with its line breaks, and without its anchor or tag."""
+        lines = self._lines[event.start_mark.line : event.end_mark.line + 1]
+        lines[-1] = lines[-1][: event.end_mark.column]
+        lines[0] = lines[0][event.start_mark.column :]
+        return re.sub(r"^([&!]\S*\s*|#.*\s*)+", "", "\n".join(line.strip() for line in lines))
 
     def _resolve_alias(self, alias: Node, anchor: str, depth: int) -> Node:
         node = self._anchors.get(anchor)

@@ -13,6 +13,7 @@ _DAY_GROUPS = {
     "weekends": "sat-sun",
 }
 _TIME = re.compile(r"(?P<hour>\d\d?)(?:[:.h]?(?P<minute>[0-5]\d)(?::00)?)?h?(?P<half>[ap]m)?")
+_TIME_ZONE = re.compile(r"(?i)\b(utc|gmt|[cew]et|[ecmp]t|[a-z]e?[sd]t|(africa|america|asia|australia|europe)/\w+)\b")
 
 
 def plain_spelling(text: str) -> str:
@@ -23,6 +24,12 @@ def plain_spelling(text: str) -> str:
     text = re.sub(r"\bevery day\b", "daily", text)
     text = re.sub(r"(?<=\d)\s*([ap])\.?m\b\.?", r"\1m", text)
     return re.sub(r"\s*(?:[-\u2010-\u2015]|\b(?:to|through|thru|until|till)\b)\s*", "-", text)
+
+
+def refuse_time_zone(text: str) -> None:
+    """Raise ``ValueError`` if the days and times of a setting name a time zone."""
+    if zone := _TIME_ZONE.search(text):
+        raise ValueError(f"the time zone {zone[0]} belongs in the setting time_zone")
 
 
 def parse_time_of_day(text: str) -> dt.time:

@@ -1,11 +1,20 @@
 """Validate the names of IANA time zones as people type them (pure)."""
 
+import re
 from difflib import get_close_matches
 from functools import cache
 from typing import Annotated
 from zoneinfo import available_timezones
 
 from pydantic import AfterValidator
+
+from fivenines_core.model.input_kinds import Calendar
+
+_WITHOUT_SUMMER_TIME = {
+    "EST": ("America/New_York", "America/Panama"),
+    "MST": ("America/Denver", "America/Phoenix"),
+    "GMT": ("Europe/London", "UTC"),
+}
 
 
 def canonical_time_zone(name: str) -> str:
@@ -20,10 +29,21 @@ def canonical_time_zone(name: str) -> str:
     raise ValueError(f"there is no time zone {name!r}; write a name such as {suggestion}")
 
 
+def time_zone_doubt(name: str) -> str | None:
+    """Return a warning if a valid name is often taken for another time zone."""
+    if re.fullmatch(r"(?i)etc/gmt[-+][1-9]\d?", name):
+        return "in such a name, + means behind UTC and - ahead of it; write a city, such as Europe/Berlin"
+    if cities := _WITHOUT_SUMMER_TIME.get(name.upper()):
+        return f"{name} has no summer time; write {cities[0]}, or {cities[1]} if the clocks do not change"
+    return None
+
+
 @cache
 def _zones() -> dict[str, str]:
     return {name.casefold(): name for name in (available_timezones() | {"UTC"}) - {"localtime"}}
 
 
-TimeZone = Annotated[str, AfterValidator(lambda name: name if name == "UTC" else canonical_time_zone(name))]
+TimeZone = Annotated[
+    str, AfterValidator(lambda name: name if name == "UTC" else canonical_time_zone(name)), Calendar.TIME_ZONE
+]
 """A setting that names a time zone. The default is accepted without listing the system's zones, which is slow."""

@@ -5,7 +5,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from cfa.config.report import ReportConfig, Schedule, parse_every
+from cfa.config.report import ReportConfig, Schedule
+from cfa.config.report_schedule import parse_every
 from cfa.reports.model.period import SEALED_SECONDS, Period
 
 CATCH_UP_PERIODS = 5

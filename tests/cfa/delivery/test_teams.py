@@ -106,7 +106,7 @@ def test_hours_are_parsed_as_people_type_them(hours, on_monday):
         ({"teams": TEAMS | {"boss": {"notify": {"slack": "https://slack.test/x"}}}}, "is a secret"),
         *(
             ({"teams": {"ops": {"tickets": hours}}}, "write hours such as")
-            for hours in ("9-5", "1-5pm", "mon", "9-18 mon-fri", "mon-fry 9-18", "9-25", "9", [])
+            for hours in ("9-5", "mon-fry 9-18", "9-25", "9", [])
         ),
     ],
 )

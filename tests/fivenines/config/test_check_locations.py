@@ -72,7 +72,7 @@ def test_a_quorum_may_wait_for_a_location(text, key):
     ("service", "message"),
     [
         ("{url: 'http://a', from: []}", "services.a.from: write a location's name"),
-        ("{url: 'http://a', from: {az1: x}}", "services.a.from: write a location's name"),
+        ("{url: 'http://a', from: {az1: x}}", "services.a.from: write a list"),
         ("{heartbeat: {every: 1h, token: abcdefghijklmnopqrstuvwx}, from: far}", "from applies to checks"),
     ],
 )

@@ -88,7 +88,7 @@ def test_a_backtest_policy_changes_the_inventory() -> None:
         ("  b: {url: 'http://b', needs: b}", "services.b.needs: b needs b, which is a cycle; remove"),
         ("  b: {url: 'http://b', every: 0}", "services.b.every: write a duration longer than 0"),
         ("  b: {url: 'http://b', page_after: -1}", "services.b.page_after: '-1' is negative"),
-        ("  b: {url: 'http://b', remind: true}", "services.b.remind: write a duration such as 30m or 4h, or off"),
+        ("  b: {url: 'http://b', remind: true}", "services.b.remind: 'True' is not a duration"),
         ("  b: {url: b.example}", "services.b.url: 'b.example' cannot be checked"),
         ("  b: {dynamodb: 'http://b', every: 5s}", "services.b: every applies to checks"),
         ("defaults: {needs: shop}", "defaults.needs: no such key"),

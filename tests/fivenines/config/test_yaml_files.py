@@ -128,7 +128,7 @@ REFUSED = {
     "1: an alias without an anchor": "a: &a [*a]",
     "1: nested more than": "[" * 200 + "]" * 200,
     "1: cfa.objectives.tables.a: write a share": "cfa: {objectives: {tables: {a: 99.9}}}",
-    "1: cfa.fire_drill.at: write a time of day": "cfa: {fire_drill: {at: noon}}",
+    "1: cfa.fire_drill.at: '25:00' is not a time of day": "cfa: {fire_drill: {at: '25:00'}}",
     "1: services.a.0.name: write a name of letters": "services: {a: [{url: http://a/, name: Front End}]}",
     "1: canary.cadence: no such key; did you mean 'cadence_seconds'?": "canary: {cadence: 3s}",
 }

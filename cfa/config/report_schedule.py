@@ -1,0 +1,56 @@
+"""Read when a report is written, such as ``Fri at 5 pm``, ``monthly`` or ``quarter 09:30`` (pure)."""
+
+import datetime as dt
+import re
+from typing import Literal, NamedTuple, get_args
+
+from fivenines_core.model.clock_times import parse_time_of_day, parse_weekday, plain_spelling, refuse_time_zone
+
+ScheduleUnit = Literal["week", "month", "quarter", "year"]
+_UNITS: dict[str, ScheduleUnit] = {unit + end: unit for unit in get_args(ScheduleUnit) for end in ("", "s", "ly")}
+_UNITS["annually"] = "year"
+_DEFAULT_TIME = dt.time(8)
+
+
+class Every(NamedTuple):
+    """The period that an edition covers, and when it is written: at ``time``, ``days_later`` than the period's end."""
+
+    unit: ScheduleUnit
+    days_later: int
+    time: dt.time
+
+
+def parse_every(text: str) -> Every:
+    """Parse a schedule. Raises ``ValueError`` with the cause and examples."""
+    try:
+        return _parse(text)
+    except ValueError as error:
+        examples = "write a weekday and a time, such as 'monday 08:00', or 'month', 'quarter' or 'year'"
+        raise ValueError(f"{error}; {examples}") from None
+
+
+def schedule_doubt(text: str) -> str | None:
+    """Return a warning if the hour of a valid schedule may be meant as a day of the month."""
+    every = parse_every(text)
+    if every.unit == "week" or not re.fullmatch(r"\D+(?<!\bat) \d\d?", text.strip().lower()):
+        return None
+    return (
+        f"this is read as the first day of each {every.unit} at {every.time:%H:%M}; "
+        f"the day cannot be chosen, so write '{every.unit} {every.time:%H:%M}' or '{every.unit}'"
+    )
+
+
+def _parse(text: str) -> Every:
+    refuse_time_zone(text)
+    words = re.sub(r",|\b(at|on|every)\b", " ", plain_spelling(text)).split()
+    time = _DEFAULT_TIME
+    if len(words) > 1 and words[-1][0].isdigit():
+        time = parse_time_of_day(words.pop())
+    match [word.rstrip(".") for word in words]:
+        case [unit] if unit in _UNITS:
+            return Every(_UNITS[unit], 0, time)
+        case ["day" | "daily"]:
+            raise ValueError("a report covers at least a week")
+        case [day] | ["week" | "weekly", day]:
+            return Every("week", parse_weekday(day), time)
+    raise ValueError(f"{text!r} is not one day or one period")

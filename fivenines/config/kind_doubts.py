@@ -1,0 +1,94 @@
+"""Warn of a valid value that is probably misread, in the same way for every setting of its kind (pure)."""
+
+import re
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+
+from cfa.config.hours import hours_doubt
+from cfa.config.report_schedule import schedule_doubt
+from fivenines.config.report_targets import is_unmistakable, split_targets, target_settings
+from fivenines_core.io.schema_shape import SchemaShape
+from fivenines_core.io.yaml_node import Node
+from fivenines_core.model.input_kinds import Calendar, Duration, ListOf, Target
+from fivenines_core.model.name_lists import split_names, split_words
+from fivenines_core.model.settings import Mark
+from fivenines_core.model.time_zones import time_zone_doubt
+
+MAX_BARE_TIMEOUT_SECONDS = 120
+MAX_LIKELY_MINUTES = 240
+MINUTES_OF_A_DAY = 1440
+MIN_INTERVAL_MS = 100
+_BARE_NUMBER = re.compile(r"[0-9]{1,9}(\.[0-9]+)?")
+
+
+def kind_doubts(leaf: Node, setting: SchemaShape) -> Iterator[str]:
+    """Yield the warnings about a single value."""
+    if leaf.is_null:
+        return
+    if ListOf.NAMES in setting.marks and leaf.plain:
+        yield from _name_doubts(leaf.text(), setting)
+    for mark in setting.marks & _DOUBTS.keys():
+        with suppress(ValueError):  # one entry of a list of hours need not be valid alone
+            if doubt := _DOUBTS[mark](leaf.text()):
+                yield doubt
+
+
+def _name_doubts(text: str, setting: SchemaShape) -> Iterator[str]:
+    # Unlike other names, those of locations have always been split within the entries of a list too.
+    is_split = "array" in setting.types or setting.setting == "from"
+    if is_split:
+        doubtful = [name for name in split_names(text) if " " in name and "/" not in name]
+    else:
+        doubtful = [text] if len(split_names(text)) > 1 else []
+    for name in doubtful:
+        yield f"{name!r} is read as one name; write several as [first, second], or put this one in quotes"
+
+
+def _timeout_doubt(text: str) -> str | None:
+    if _BARE_NUMBER.fullmatch(text) and float(text) > MAX_BARE_TIMEOUT_SECONDS:
+        return f"{text} is read as seconds; write {text}ms or {text}s"
+    return None
+
+
+def _seconds_doubt(text: str) -> str | None:
+    if (match := re.fullmatch(r"([0-9]{1,9}) ?ms", text)) and 0 < int(match[1]) < MIN_INTERVAL_MS:
+        return f"{text} means milliseconds; for minutes write {match[1]}m"
+    is_like_milliseconds = _BARE_NUMBER.fullmatch(text) and float(text) % 500 == 0 and float(text) % 3600 != 0
+    return f"{text} is read as seconds; write {text}ms or {text}s" if is_like_milliseconds else None
+
+
+def _minutes_doubt(text: str) -> str | None:
+    if _BARE_NUMBER.fullmatch(text) and (0 < float(text) <= MAX_LIKELY_MINUTES or float(text) == MINUTES_OF_A_DAY):
+        return f"{text} is read as seconds; write {text}s, {text}m or {text}h"
+    return _seconds_doubt(text)
+
+
+def _one_place_doubt(text: str) -> str | None:
+    if len(split_names(text)) > 1 or any(map(is_unmistakable, split_words(text)[1:])):
+        return f"{text!r} is read as the name of one folder"
+    if re.match(r"[^/]*[@:](?!//)", text):
+        return f"{text!r} is read as a folder on this machine; if that is meant, begin it with ./"
+    return None
+
+
+def _report_targets_doubt(text: str) -> str | None:
+    for target in split_targets(text):
+        if "addresses" in target_settings(target):
+            continue
+        if doubt := _one_place_doubt(target):
+            return doubt
+        if "/" not in target and not is_unmistakable(target):
+            return f"{target!r} is read as a folder, not as a team or a person; write ./{target} or a mail address"
+    return None
+
+
+_DOUBTS: dict[Mark, Callable[[str], str | None]] = {
+    Duration.TIMEOUT: _timeout_doubt,
+    Duration.SECONDS: _seconds_doubt,
+    Duration.MINUTES: _minutes_doubt,
+    Calendar.HOURS: hours_doubt,
+    Calendar.SCHEDULE: schedule_doubt,
+    Calendar.TIME_ZONE: time_zone_doubt,
+    Target.BACKUPS: _one_place_doubt,
+    Target.REPORTS: _report_targets_doubt,
+}

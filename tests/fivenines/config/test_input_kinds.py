@@ -1,0 +1,222 @@
+"""Every setting of one kind accepts the same forms and has the same doubts. The settings come from the schema."""
+
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated, get_args, get_origin
+
+import pytest
+from pydantic import BaseModel, TypeAdapter
+
+from cfa.config.hours import is_within
+from cfa.config.report_schedule import parse_every
+from fivenines.config import Config, parse
+from fivenines.config.kind_doubts import kind_doubts
+from fivenines_core.io.schema_shape import shape_of, units_per_second
+from fivenines_core.io.yaml_node import Node
+from fivenines_core.io.yaml_values import values_of
+from fivenines_core.model.input_kinds import Calendar, Duration, ListOf, Target
+from fivenines_core.model.settings import Holds, marks_of
+from tests.fivenines.config.errors import problem
+
+# Each entry of these lists may hold commas and blanks, or the list has a grammar of its own.
+LISTS_OF_TEXT = {"checks", "steps", "status", "all", "any", "none", "include", "openslo", "scopes", "asked"}
+FREE_TEXT = {Holds.EXPECTATION, Holds.COMMAND, Holds.FIELDS, Holds.PARAMETERS}
+SAMPLES = {
+    "connections": ["fresh", "pooled"],
+    "days": ["tue", "thu"],
+    "formats": ["csv", "json"],
+    "operations": ["write", "query"],
+    "regions": ["eu-west-1", "us-east-1"],
+    "replicas": ["eu-west-1", "us-east-1"],
+    "severities": ["page", "ticket"],
+    "uptime_from": ["checks", "clients"],
+}
+DURATIONS = ["90m", "90 minutes", "1h30m", "1 hour and 30 min", "1h, 30m", "1,5h", "1.5 Hours"]
+MONDAY = datetime(2026, 3, 30, tzinfo=UTC).timestamp()
+SHOP = "services: {shop: 'http://shop.test/'}\n"
+
+
+def positions(shape=None, path=()):
+    """Yield the path and the shape of everything that a file can hold."""
+    shape = shape or shape_of(Config)
+    yield path, shape
+    for key in (*shape.keys, "NAME", 0):
+        if shape.child(key).types - {None}:
+            yield from positions(shape.child(key), (*path, key))
+
+
+def models_in(annotation, found):
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel) and annotation not in found:
+        found.append(annotation)
+        for field in annotation.model_fields.values():
+            models_in(field.annotation, found)
+    for argument in get_args(annotation):
+        models_in(argument, found)
+    return found
+
+
+def settings_of(*kinds):
+    return [
+        pytest.param(model, name, id=f"{model.__name__}.{name}")
+        for model in models_in(Config, [])
+        for name, marks in marks_of(model).items()
+        if marks & set(kinds)
+    ]
+
+
+def reader(model, name):
+    field = model.model_fields[name]
+    adapter = TypeAdapter(Annotated[field.annotation, *field.metadata, None])
+    is_mapping = get_origin(field.annotation) is dict
+    return lambda value: adapter.validate_json(json.dumps({"key": value} if is_mapping else value))
+
+
+def warnings(text):
+    return "\n".join(parse(text, "my.yaml").origin.warnings)
+
+
+def test_every_list_of_texts_has_a_kind():
+    known = {*ListOf, *FREE_TEXT, Calendar.HOURS, Target.REPORTS}
+    unmarked = {
+        shape.setting
+        for path, shape in positions()
+        if "array" in shape.types and "string" in shape.child(0).types and not shape.marks & known
+        if path != ("services", "NAME")  # its checks
+    }
+    assert unmarked == LISTS_OF_TEXT
+
+
+def test_every_duration_and_time_zone_has_a_kind():
+    for path, shape in positions():
+        if shape.types == {"string", "number"} and shape.setting != "objective":
+            assert shape.marks & set(Duration), path
+        if shape.setting == "time_zone":
+            assert Calendar.TIME_ZONE in shape.marks, path
+
+
+@pytest.mark.parametrize(("model", "name"), settings_of(*ListOf))
+def test_a_list_may_be_one_text(model, name):
+    read = reader(model, name)
+    entries = SAMPLES.get(name, ["10.0.0.1", "10.0.0.2"])
+    assert read(entries[0]) == read(entries[:1]) != read(entries)
+    for separator in (",", ", ", "; ", "\n", ",\n"):
+        assert read(separator.join(entries)) == read(entries)
+        assert read(separator.join(entries) + separator) == read(entries)
+    with pytest.raises(ValueError, match="at least one"):
+        read("")
+
+
+@pytest.mark.parametrize(("model", "name"), settings_of(ListOf.RECIPIENTS))
+def test_recipients_may_be_pasted_from_a_mail_program(model, name):
+    pasted = 'On Call <a@x.org>; "Doe, Jo" <b@x.org>, mailto:c@x.org d@x.org Eve <e@x.org>'
+    assert reader(model, name)(pasted) == tuple(f"{user}@x.org" for user in "abcde")
+
+
+@pytest.mark.parametrize(("model", "name"), settings_of(*Duration))
+def test_a_duration_has_many_spellings(model, name):
+    assert set(map(reader(model, name), [*DURATIONS, 5400, "5400"])) == {5400}
+
+
+def test_a_key_with_a_unit_has_the_same_spellings():
+    for path, shape in positions():
+        if (factor := units_per_second(shape.setting)) and shape.types & {"number", "integer"}:
+            for text in DURATIONS:
+                assert values_of(Node("", 1, text, plain=True), shape) == pytest.approx(5400 * factor), path
+
+
+@pytest.mark.parametrize(
+    ("kind", "doubtful", "clear"),
+    [
+        (Duration.TIMEOUT, ["500"], ["5", "500s", "50ms"]),
+        (Duration.SECONDS, ["5000", "5ms"], ["0", "30", "3600"]),
+        (Duration.MINUTES, ["15", "1440", "0.5", "5ms"], ["0", "15s", "900"]),
+        (Calendar.HOURS, ["9-12, 1-5", "09:00-05:00", "1-5 09:00-17:00", "9-17 sat 10-12"], ["22-6", "01:00-05:00"]),
+        (Calendar.SCHEDULE, ["month 15", "quarterly on 2"], ["month 15:00", "month at 9", "monday 9"]),
+        (Calendar.TIME_ZONE, ["est", "Etc/GMT+2"], ["UTC", "CET"]),
+        (Target.BACKUPS, ["/a, /b", "me@nas:/backups"], ["backups", "/my backups", "s3://b/x"]),
+        (Target.REPORTS, ["platform", "a@x.org, ./r, platform", "./r a@x.org"], ["./platform", "a@x.org, ./r"]),
+        (ListOf.NAMES, ["on-call admins, ops"], ["on-call", "api/GET orders"]),
+    ],
+)
+def test_all_settings_of_a_kind_have_the_same_doubts(kind, doubtful, clear):
+    settings = {path: shape for path, shape in positions() if kind in shape.marks}
+    assert settings
+    for path, shape in settings.items():
+        warned = [text for text in doubtful + clear if list(kind_doubts(Node("", 1, text, plain=True), shape))]
+        assert warned == doubtful, path
+
+
+@pytest.mark.parametrize(
+    ("written", "operators"),
+    [
+        ("on-call, admins", ("on-call", "admins")),
+        ("&all # who acts\n      on-call\n\n      Köln Admins # too", ("on-call", "Köln Admins")),
+        ("['Doe, Jo']", ("Doe, Jo",)),
+        ("CN=ops,DC=example", ("CN=ops,DC=example",)),
+    ],
+)
+def test_operators_are_split_only_between_names(written, operators):
+    text = f"console:\n  login:\n    user_header: X\n    trusted_proxies: localhost\n    operators: {written}\n"
+    login = parse(text, "my.yaml").console.login
+    assert login.operators == operators
+    assert list(map(str, login.trusted_proxies)) == ["127.0.0.1/32", "::1/128"]
+
+
+@pytest.mark.parametrize(
+    ("written", "receivers"),
+    [
+        ("a@x.org, ./reports; Bo <b@x.org>", [("a@x.org", "b@x.org"), Path("reports")]),
+        ("\n    ./reports\n    a@x.org", [("a@x.org",), Path("reports")]),
+        ("a@x.org ./reports", [("a@x.org",), Path("reports")]),
+        ("s3://bucket/x, a@x.org", [("a@x.org",), "s3://bucket/x"]),
+        ("/srv/Acme, Inc/reports", [Path("/srv/Acme, Inc/reports")]),
+    ],
+)
+def test_a_reports_recipients_may_share_a_text(written, receivers):
+    report = parse(f"{SHOP}report:\n  to: {written}\n", "my.yaml").cfa.report
+    assert [each.addresses or each.folder or each.bucket for each in report.to] == receivers
+
+
+@pytest.mark.parametrize(
+    "hours", ["9-17 mon-fri", "M-F 9-5pm", "weekdays 0900-1700", "Mon to Fri from 9 a.m. - 5 p.m.", "weekdays 9am-5"]
+)
+def test_office_hours_have_many_spellings(hours):
+    within = [hour for hour in range(168) if is_within(hours, MONDAY + hour * 3600, "UTC")]
+    assert within == [day * 24 + hour for day in range(5) for hour in range(9, 17)]
+
+
+@pytest.mark.parametrize(
+    ("written", "plain"),
+    [("weekly", "monday 08:00"), ("week", "mon"), ("Monthly", "month"), ("weekly on Fri at 5 p.m.", "friday 17:00")],
+)
+def test_a_schedule_has_many_spellings(written, plain):
+    assert parse_every(written) == parse_every(plain)
+
+
+def test_a_fire_drill_takes_the_same_days_and_times():
+    drill = parse("cfa: {fire_drill: {at: 2:30 pm, days: Tuesday to Thursday}}", "my.yaml").cfa.fire_drill
+    assert (drill.at, drill.days) == ("14:30", ("tue", "wed", "thu"))
+
+
+def test_a_warning_names_the_line_and_the_reading():
+    assert "my.yaml:2: defaults.remind: 15 is read as seconds" in warnings(SHOP + "defaults: {remind: 15}")
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("teams: {a: {tickets: mon-fri 9-17 CET}}", "the time zone CET belongs in the setting time_zone"),
+        ("teams: {a: {tickets: 8-9pm}}", "ambiguous"),
+        ("teams: {a: {tickets: T-F 9-17}}", "tuesday or thursday"),
+        ("teams: {a: {tickets: mon 9-17 sat}}", "'sat' has no times"),
+        ("teams: {a: {escalate: {10m: b}}}", "known here: after, to"),
+        ("teams: {a: {escalate: {after: 10m, to: b, c}}}", "write lists in […]"),
+        ("report: {every: daily}", "at least a week"),
+        ("defaults: {remind: 1 month}", "months and years differ"),
+        ("console: {login: {user_header: X, trusted_proxies: nginx}}", "not an IP address"),
+        ("console: {login: {user_header: X, trusted_proxies: 10.0.0.5/24}}", "10.0.0.0/24 for all"),
+    ],
+)
+def test_a_refusal_names_its_cause(text, cause):
+    assert cause in problem(text)
