@@ -35,7 +35,7 @@ SLOW ?= slow and not proof
 test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack
 
 # A file stays with one worker. Some have a fixture that takes minutes on fixed ports, which each worker would run in turn.
-test-peers: .venv/dev.ok
+test-peers: .venv/dev.ok .venv/openapi.ok
 	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist loadfile -m "($(SLOW)) and not whole_stack" $(ARGS)
 
 # The stack with the bundled store needs most of a core and its default ports, so its tests run alone.
@@ -86,6 +86,7 @@ lock:  ## update the pinned dependencies in requirements/
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra apprise --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt requirements/canary.in --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/canary.txt
 	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/docs.txt
+	$(BIN)/uv pip compile --quiet --upgrade --group openapi --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/openapi.txt
 
 clean:  ## remove the virtual environment, the built manual and the embedded stack's state
 	rm -rf .venv build .fivenines
@@ -108,9 +109,9 @@ check-python:
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements/dev.txt
 	@touch $@
 
-# An environment of its own, so that the generator's dependencies never decide the product's.
-.venv/docs.ok: requirements/docs.txt | .venv/bin/python
-	@echo "installing the site generator into .venv/docs (once)" >&2
-	@$(BIN)/python -m venv --clear --without-pip .venv/docs
-	@$(BIN)/python -m pip --python .venv/docs/bin/python install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements/docs.txt
+# Each generator has an environment of its own, so that its dependencies never decide the product's.
+.venv/docs.ok .venv/openapi.ok: .venv/%.ok: requirements/%.txt | .venv/bin/python
+	@echo "installing $< into .venv/$* (once)" >&2
+	@$(BIN)/python -m venv --clear --without-pip .venv/$*
+	@$(BIN)/python -m pip --python .venv/$*/bin/python install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
 	@touch $@

@@ -214,7 +214,7 @@ def _target_ratio(objective: Node) -> float:
     try:
         value = parse_ratio(node.text() if target else node.text().removesuffix("%") + "%")
     except ValueError as error:
-        raise node.error(f"{node.text()!r} is no number", "write target: 0.9999") from error
+        raise node.error(f"{node.text()!r} is not a number", "write target: 0.9999") from error
     if not 0 < value < 1:
         raise node.error(f"a target of {value:g}", "write a ratio above 0 and below 1, like 0.9999")
     return value

@@ -92,7 +92,7 @@ class RemoteWriteConfig(BaseModel):
     def _check_headers(cls, headers: dict[str, str]) -> dict[str, str]:
         for name, value in headers.items():
             if not re.fullmatch(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+", name) or not (value.isascii() and value.isprintable()):
-                raise ValueError(f"{name!r} is not the name of a header, or its value is no printable ASCII text")
+                raise ValueError(f"{name!r} is not the name of a header, or its value is not printable ASCII text")
             if name.lower() in RESERVED:
                 raise ValueError(
                     f"{name} is set by fivenines; for Authorization there are bearer_token_file and username"

@@ -64,7 +64,7 @@ def _expand_mail(value: Any) -> dict[str, Any]:
         return values
     recipients = ListOf.RECIPIENTS.entries(as_list(values.get("to") or []))
     if not recipients:
-        raise ValueError("say to whom: {to: ops@example.org, server: mail.example.org}")
+        raise ValueError("name a recipient: {to: ops@example.org, server: mail.example.org}")
     server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
     host = server.hostname or ""
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"

@@ -42,7 +42,7 @@ def test_a_dynamodb_service_has_its_limit_where_it_has_its_objective() -> None:
         ("'0.5'", "services.shop.slow: 0.5 has no unit"),
         ("soon", "services.shop.slow: 'soon' is not a duration; write it like 500ms"),
         ("0 ms", "services.shop.slow: write at least 1 ms"),
-        ("{limit: 1 s, objective: 100 %}", "services.shop.slow.objective: 100 % is no objective"),
+        ("{limit: 1 s, objective: 100 %}", "services.shop.slow.objective: 100 % is not an objective"),
         ("{limit: 1 s, objectiv: 99 %}", "services.shop.slow.objectiv: no such key; did you mean 'objective'?"),
     ],
 )
