@@ -98,7 +98,7 @@ def _load(name: str, path: str, source: bytes) -> Probe:
     """Load the async function ``FILE.py:FUNCTION``, or an entry point. Raises ``ValueError`` with the remedy."""
     function = _from_file(name, Path(path), source) if path else _from_entry_point(name)
     if not inspect.iscoroutinefunction(function):
-        raise ValueError(f"probe {name!r} is no async function; write `async def`, or start a script with `run`")
+        raise ValueError(f"probe {name!r} is not an async function; write `async def`, or start a script with `run`")
     try:
         inspect.signature(function).bind(None)
     except TypeError:
@@ -112,7 +112,7 @@ def _from_entry_point(name: str) -> object:
     offered = {entry.name: entry for entry in entry_points(group=GROUP)}
     if name not in offered:
         raise ValueError(
-            f"no probe {name!r} in the entry point group {GROUP}; there: {', '.join(sorted(offered)) or 'none'}. "
+            f"no probe {name!r} in the entry point group {GROUP}; it has: {', '.join(sorted(offered)) or 'none'}. "
             "For a function in a file, write FILE.py:FUNCTION"
         )
     try:

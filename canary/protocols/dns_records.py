@@ -112,7 +112,7 @@ class DnsExpectations(BaseModel):
             if "${" not in text and self._canonical(text) is None:  # a variable may be set only where the check runs
                 example = f", such as {_EXAMPLES[self.type]}" if self.type in _EXAMPLES else ""
                 raise ValueError(
-                    f"{text!r} is no {self.type} record, so it can never match; write it as dig +short does{example}"
+                    f"{text!r} is not a valid {self.type} record, so it can never match; write it as dig +short does{example}"
                 )
         if self.expect_answers and "NOERROR" not in self.expect_rcode and self.type not in ("CNAME", "DNAME", "ANY"):
             raise ValueError("an error has no records, so they can never match; remove them or expect_rcode")

@@ -22,7 +22,7 @@ def resolve_url(base: str, reference: str, encoding: str = "utf-8") -> tuple[str
         url = urljoin(base, _escape(reference.strip().encode(encoding)))
         target = split_url(url)
     except ValueError as error:
-        raise ValueError("it is no http:// or https:// URL, or has a login in it") from error
+        raise ValueError("it is not an http:// or https:// URL, or has a login in it") from error
     if not _HOST.fullmatch(target.host):
         raise ValueError("its host name is invalid")
     return url, target

@@ -106,7 +106,7 @@ class HistoryApi:
         end = now if end is None else min(end, now)
         if not 0 <= end - start <= history.MAX_SPAN_SECONDS:
             days = history.MAX_SPAN_SECONDS // 86_400
-            raise web.HTTPBadRequest(text=f"start is in the past, and 0 to {days} days before end")
+            raise web.HTTPBadRequest(text=f"start must be in the past, and 0 to {days} days before end")
         return None, history.steps_between(start, end, now, is_probed=all(map(catalogue.scopes_of, names)))
 
     async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:

@@ -61,12 +61,12 @@ class OperatorApi:
         try:
             await request.read()
         except web.HTTPRequestEntityTooLarge as error:
-            raise RequestRejected(413, "oversized", f"at most {request.client_max_size} bytes") from error
+            raise RequestRejected(413, "oversized", f"the body exceeds {request.client_max_size} bytes") from error
         now = time.monotonic()
         while self._recent_actions and now - self._recent_actions[0] > 60:
             self._recent_actions.popleft()
         if len(self._recent_actions) >= MAX_ACTIONS_PER_MINUTE:
-            raise RequestRejected(429, "too_many", f"at most {MAX_ACTIONS_PER_MINUTE} actions a minute")
+            raise RequestRejected(429, "too_many", f"at most {MAX_ACTIONS_PER_MINUTE} actions a minute are allowed")
         self._recent_actions.append(now)
 
     async def _act_on_incident(self, request: web.Request) -> web.Response:
@@ -168,7 +168,7 @@ class OperatorApi:
         try:
             since = float(request.query.get("since", 0.0))
         except ValueError as error:
-            raise RequestRejected(400, "bad_value", "since is a number of seconds since 1970") from error
+            raise RequestRejected(400, "bad_value", "since must be a number of seconds since 1970") from error
         journal = await self._store.run(self._store.newest_actions, since)
         return json_response(
             {"actions": [{"number": entry.number, "at": entry.at, **asdict(entry.action)} for entry in journal]}

@@ -20,7 +20,7 @@ def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> s
     """Return the parameter's value, which must be one of ``allowed``, or None if it is absent."""
     value = request.query.get(name) or None
     if value is not None and value not in allowed:
-        raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(allowed)}")
+        raise web.HTTPBadRequest(text=f"{name} must be one of {', '.join(allowed)}")
     return value
 
 
@@ -36,7 +36,7 @@ def parse_time(request: web.Request, name: str) -> float | None:
     """Return the parameter's value in seconds since 1970, or None if it is absent."""
     text = request.query.get(name)
     if text and not re.fullmatch(r"[0-9]{1,11}(\.[0-9]*)?", text):
-        raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970")
+        raise web.HTTPBadRequest(text=f"{name} must be a number of seconds since 1970")
     return float(text) if text else None
 
 
@@ -51,11 +51,11 @@ def parse_timestamp(request: web.Request, name: str, default: float) -> float:
     try:
         return min(float(request.query[name]), LATEST_TIME) if name in request.query else default
     except ValueError as error:
-        raise web.HTTPBadRequest(text=f"{name} is a number of seconds since 1970") from error
+        raise web.HTTPBadRequest(text=f"{name} must be a number of seconds since 1970") from error
 
 
 def _parse_count(request: web.Request, name: str, default: int, maximum: int) -> int:
     text = request.query.get(name) or str(default)
     if not (text.isdecimal() and len(text) < 20 and int(text) <= maximum):
-        raise web.HTTPBadRequest(text=f"{name} is a whole number from 0 to {maximum}")
+        raise web.HTTPBadRequest(text=f"{name} must be a whole number from 0 to {maximum}")
     return int(text)

@@ -213,7 +213,7 @@ class Api:
         """Serve ``GET /v1/incidents?state=&since=``: open incidents in their current state, closed ones as ended."""
         state = request.query.get("state", "all")
         if state not in ("open", "closed", "all"):
-            raise web.HTTPBadRequest(text="state is open, closed or all")
+            raise web.HTTPBadRequest(text="state must be open, closed or all")
         since = parse_timestamp(request, "since", 0.0)
         if not SEARCH_PARAMETERS.isdisjoint(request.query):
             return await self.services.search(request, state, since)

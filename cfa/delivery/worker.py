@@ -272,7 +272,7 @@ class DestinationWorker:
             try:
                 return await self._store.run(mark)
             except sqlite3.OperationalError:
-                logger.exception("cannot mark what went to %s", self._destination.name)
+                logger.exception("cannot record the outcome of a delivery to %s; trying again", self._destination.name)
                 await asyncio.sleep(1.0)
 
     def _count(self, outcome: str) -> None:

@@ -439,12 +439,14 @@ class Engine:
         has_numbering_restarted = oldest <= self.cursor
         if has_numbering_restarted:
             self.feed_gaps += 1
-            logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
+            logger.warning("the collector's ledger was replaced: going back from entry %d to %d", self.cursor, oldest)
             await self._store.run(self._store.forget_cursor)
             self._replay.committed_cursor = 0
         elif self.cursor > 0:  # on the very first read, a feed that begins later is not a gap
             self.feed_gaps += 1
-            logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
+            logger.warning(
+                "the collector's entries %d to %d expired before they were read", self.cursor + 1, oldest - 1
+            )
         if oldest > self.cursor + 1:
             await self._store.run(self._store.set_missed_entries, has_missed=True)
             self.missed_entries.set()

@@ -30,7 +30,7 @@ class FaultReporter:
         self._failed_at = self._monotonic()
         if name not in self._logged and len(self._logged) < MAX_TRACEBACKS:
             self._logged.add(name)
-            logger.error("evaluation failed for %s; the rest goes on", name, exc_info=error)
+            logger.error("evaluation failed for %s; everything else is still evaluated", name, exc_info=error)
         self._board.report(TroubleKind.EVALUATION_FAILED, COMPONENT, f"{name}: {type(error).__name__}: {error}")
 
     def poll(self) -> None:

@@ -24,7 +24,7 @@ ActionResult = RecordedAction | ActionRejection
 CATCHING_UP = ActionRejection(
     "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
 )
-QUEUE_FULL = ActionRejection("too_many", f"{MAX_QUEUED} actions wait already; try again in a second")
+QUEUE_FULL = ActionRejection("too_many", f"{MAX_QUEUED} actions are already waiting; try again in a second")
 OUTDATED = ActionRejection("not_open", "the incident changed while the action waited")
 
 

@@ -127,4 +127,4 @@ def _decode_body(path: str, decode: Callable[[bytes], T], body: bytes) -> T:
 def _parse_oldest_cursor(body: bytes) -> int:
     with contextlib.suppress(ValueError, TypeError, KeyError):
         return int(json.loads(body)["oldest"])
-    raise FeedUnavailable("410 without the oldest cursor")
+    raise FeedUnavailable("the collector answered HTTP 410 without naming its oldest entry")

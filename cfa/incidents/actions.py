@@ -96,14 +96,15 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "by is required: the name of the operator")
     if len(action.by) > MAX_AUTHOR_CHARACTERS or len(action.text) > MAX_TEXT_CHARACTERS:
         return ActionRejection(
-            "bad_value", f"by has at most {MAX_AUTHOR_CHARACTERS} characters, a text {MAX_TEXT_CHARACTERS}"
+            "bad_value",
+            f"the name (by) may have at most {MAX_AUTHOR_CHARACTERS} characters, and the text at most {MAX_TEXT_CHARACTERS}",
         )
     names = [action.by, action.subject]
     if action.mute is not None:
         names += [action.mute.author, *action.mute.scope.values()]
     # Line breaks are the only control characters that are let through.
     if not all(name.replace("\n", " ").isprintable() for name in names):
-        return ActionRejection("bad_value", "a name has no tabs or other control characters")
+        return ActionRejection("bad_value", "a name must not contain tabs or other control characters")
     if action.kind in ("note", "publish", "notice") and not action.text.strip():
         return ActionRejection("bad_value", "the text must not be empty")
     if action.services and action.kind not in ("acknowledge", "publish", "notice"):
@@ -141,7 +142,7 @@ def _validate_new_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> Ac
     # Mutes that have yet to begin count too.
     in_force = sum(at < mute.over_at for mute in mutes.values())
     if in_force >= MAX_MUTES:
-        return ActionRejection("too_many", f"{in_force} are in force; end some first")
+        return ActionRejection("too_many", f"{in_force} silences and windows are active or planned; end some first")
     return None
 
 
@@ -168,7 +169,7 @@ def validate_incident_action(action: OperatorAction, incident: Incident | None) 
 
 def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRejection | None:
     if action.kind == "publish" and incident.category in ("monitoring", "fire_drill"):
-        return ActionRejection("bad_value", f"{incident.id} is about no service, so the status page cannot show it")
+        return ActionRejection("bad_value", f"{incident.id} is not about a service, so the status page cannot show it")
     if action.kind == "retract":
         # The limit on notes does not apply, so that a wrong public update can always be taken back.
         if not incident.public_updates:

@@ -246,7 +246,7 @@ def _validate_span(mute: Mute, at: float) -> str | None:
     if mute.ends_at <= mute.starts_at or mute.over_at <= at:
         return "it would be over already: the end must lie ahead, and after the start"
     if mute.ends_at - mute.starts_at > MAX_DURATION_SECONDS:
-        return f"at most {MAX_DURATION_SECONDS / 86_400:.0f} days; what is muted for longer is forgotten"
+        return f"a silence or window may last at most {MAX_DURATION_SECONDS / 86_400:.0f} days"
     if mute.starts_at > at + MAX_AHEAD_SECONDS:
         return f"it may start at most {MAX_AHEAD_SECONDS / 86_400:.0f} days ahead"
     return None

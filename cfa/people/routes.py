@@ -74,7 +74,7 @@ class PeopleApi:
                 raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
             by = request.query.get("by") if request.method == "DELETE" else (await json_body(request, _Author)).by
             if by != user.name:
-                raise RequestRejected(403, "other_name", f"by must be the name of the session, {user.name}")
+                raise RequestRejected(403, "other_name", f"by must be the name of the signed-in user, {user.name}")
 
     async def _session_user(self, request: web.Request) -> User | None:
         return await self._store.run(self._store.use_session, _session_of(request), self._engine.real_time())
@@ -93,7 +93,7 @@ class PeopleApi:
         body, now = await json_body(request, NewUser), self._engine.real_time()
         name = body.name.strip()
         if not (name.strip(".") and name.isprintable() and len(name) <= MAX_AUTHOR_CHARACTERS):
-            raise RequestRejected(422, "bad_value", f"a name has 1 to {MAX_AUTHOR_CHARACTERS} printable characters")
+            raise RequestRejected(422, "bad_value", f"a name needs 1 to {MAX_AUTHOR_CHARACTERS} printable characters")
         user, link = await self._store.run(self._store.add_user, name, body.role, now)
         url = f"{self._engine.config.console_url.rstrip('/')}/signin/{link}"
         return json_response({"name": user.name, "role": user.role, "url": url, "expires_at": now + LINK_SECONDS}, 201)
@@ -166,7 +166,7 @@ class PeopleApi:
             raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
         # The message was dated by the collector's clock, which may be ahead of this machine's.
         if max(engine.real_time(), engine.now()) >= link.expires_at:
-            raise RequestRejected(410, "link_expired", "This link has expired. Use that of the latest reminder.")
+            raise RequestRejected(410, "link_expired", "This link has expired. Use the link in the latest reminder.")
         await engine.committer.commit_due(())  # just after a start, this loads the open incidents
         planner = engine.committer.planner
         tracked, destination = (
@@ -178,7 +178,9 @@ class PeopleApi:
         if tracked and (alerts := covered_alerts(sent, tracked, destination, engine.config.inventory.renames)):
             return sent, alerts
         raise RequestRejected(
-            410, "link_ended", "This link ended with its outage. A later one has a message of its own."
+            410,
+            "link_ended",
+            "This link ended with its outage. For a new outage, use the link in the new message.",
         )
 
 

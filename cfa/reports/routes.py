@@ -69,7 +69,7 @@ class ReportsApi:
             raise web.HTTPBadRequest(text="a public report must name what its readers may see; add service=NAME")
         for name in names:
             if not self._can_report(name):
-                raise web.HTTPBadRequest(text=f"{name!r} is no service or part of the running configuration")
+                raise web.HTTPBadRequest(text=f"{name!r} is not a service or part in the running configuration")
         return self._config.default_report.model_copy(update={"only": names, "public": public == "true"})
 
     def _can_report(self, name: str) -> bool:
@@ -84,7 +84,7 @@ class ReportsApi:
         if team := request.query.get("team"):
             teams = self._teams_with_services()
             if team not in teams:
-                raise web.HTTPBadRequest(text="no such team owns a service: /v1/reports lists those that do")
+                raise web.HTTPBadRequest(text="that team is unknown or owns no service; /v1/reports lists the teams")
             services = tuple(self._config.inventory.services_of(team))
             report = report.model_copy(update={"title": teams[team], "only": services})
         async with self._ordering(report, Period.week_of(self._clock(), report.time_zone)) as order:

@@ -133,7 +133,7 @@ def read_state(data: bytes) -> StateFile:
     """Decode a state file; raises ValueError if it is damaged."""
     state = _decode_with_checksum(data, StateFile)
     if state.version != VERSION:
-        raise ValueError(f"version {state.version}, this program knows {VERSION}")
+        raise ValueError(f"it has version {state.version}, but this release reads version {VERSION}")
     return state
 
 

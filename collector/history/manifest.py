@@ -87,7 +87,7 @@ def decode(data: bytes) -> Manifest:
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ManifestError(f"not a manifest: {error}") from error
     if manifest.format != FORMAT:
-        raise ManifestError(f"format {manifest.format}, this program knows {FORMAT}")
+        raise ManifestError(f"it has format {manifest.format}, but this release reads format {FORMAT}")
     if manifest._digest() != manifest.digest:
         raise ManifestError("its digest is not that of its content")
     return manifest

@@ -80,7 +80,7 @@ def open_store(address: str, *, endpoint_url: str | None = None, region: str | N
     """
     if not address.startswith("s3://"):
         if "://" in address and not address.startswith("file://"):
-            raise ValueError(f"{address}: a history is in s3://BUCKET/PREFIX, file:///PATH or a path")
+            raise ValueError(f"{address}: write the history's address as s3://BUCKET/PREFIX, file:///PATH or a path")
         root = str(Path(address.removeprefix("file://")).expanduser().absolute())
         return HistoryStore(fs.LocalFileSystem(), root, is_local=True, address=root)
     filesystem = connect_to_bucket(address, endpoint_url, region or ("us-east-1" if endpoint_url else None))

@@ -31,7 +31,7 @@ class BodyReader:
                     if self._bytes_in_flight > self._total_max:
                         raise RejectedError(RejectionReason.BUSY, "too much is arriving at once: send it again")
         except TimeoutError as error:
-            raise RejectedError(RejectionReason.BODY_TIMEOUT, f"body: not here within {seconds:g} s") from error
+            raise RejectedError(RejectionReason.BODY_TIMEOUT, f"body: did not arrive within {seconds:g} s") from error
         except (ClientError, web.RequestPayloadError) as error:
             raise RejectedError(RejectionReason.MALFORMED, f"body: {error}") from error
         finally:

@@ -91,7 +91,7 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
     (version,) = database.execute("PRAGMA user_version").fetchone()
     if version > schema.VERSION:
         raise LedgerError(
-            f"{path} has schema {version}, this program knows up to {schema.VERSION}: run the newer version, or move the file away"
+            f"{path} has schema {version}, but this release reads only up to {schema.VERSION}: run the newer version, or move the file away"
         )
     if version == 0:
         database.execute("PRAGMA auto_vacuum = INCREMENTAL")  # has an effect only before the first page is written

@@ -40,11 +40,11 @@ class GateQuery:
         if not self.version and self.since is None:
             raise ValueError("give version, or since for a service that reports no version")
         if self.since is not None and not 0 <= self.since < 1e10:
-            raise ValueError("since is a time in seconds since 1970")
+            raise ValueError("since must be a time in seconds since 1970")
         if not 0 <= self.bake <= MAX_BAKE_SECONDS:
-            raise ValueError(f"bake is from 0 to {MAX_BAKE_SECONDS:.0f} seconds; to bake longer, ask several times")
+            raise ValueError(f"bake must be from 0 to {MAX_BAKE_SECONDS:.0f} seconds; to wait longer, repeat the gate")
         if not 0 < self.tolerance < 1:
-            raise ValueError("tolerance is a share between 0 and 1, such as 0.05 for 5 %")
+            raise ValueError("tolerance must be between 0 and 1, such as 0.05 for 5 %")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -159,7 +159,7 @@ def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[st
         return "no request has been counted yet"
     if versions:
         return f"no response has named this version; seen: {', '.join(versions)}"
-    return "the service reports no version: set its version_header, or ask with --since TIME alone (docs/reference/gate.md)"
+    return "the service reports no version: set its version_header, or use --since TIME alone (docs/reference/gate.md)"
 
 
 def _describe_finding(finding: GateFinding) -> str:

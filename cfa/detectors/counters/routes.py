@@ -28,9 +28,9 @@ class TablesApi:
         """List tables, worst first, by ``order=burned`` (30-day budget used) or a window's name; ``limit=20``."""
         order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
         if order not in ORDERS:
-            raise web.HTTPBadRequest(text=f"order: one of {', '.join(ORDERS)}")
+            raise web.HTTPBadRequest(text=f"order must be one of {', '.join(ORDERS)}")
         if not re.fullmatch("[0-9]{1,9}", limit) or not 1 <= int(limit) <= MAX_LIMIT:
-            raise web.HTTPBadRequest(text=f"limit: 1 to {MAX_LIMIT}")
+            raise web.HTTPBadRequest(text=f"limit must be from 1 to {MAX_LIMIT}")
         return await self._respond(lambda counters: tables_view(counters, order, int(limit)))
 
     async def table(self, request: web.Request) -> web.Response:
@@ -40,7 +40,7 @@ class TablesApi:
         def view(counters: CounterSet) -> dict[str, object]:
             rows = [s for vantage in VANTAGES if (s := counters.table_index.find_subject(vantage, name)) is not None]
             if not rows:
-                raise web.HTTPNotFound(text=f"no counters of a table {name}")
+                raise web.HTTPNotFound(text=f"there are no counters for the table {name}")
             return {"at": counters.at, "views": [table_view(counters, row) for row in rows]}
 
         return await self._respond(view)

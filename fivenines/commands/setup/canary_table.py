@@ -43,7 +43,7 @@ def table(
     selected = [spec for spec in tables(canary) if service in (None, spec.service)]
     if not selected:
         known = ", ".join(sorted({spec.service for spec in tables(canary) if spec.service})) or "none"
-        fail(f"fivenines canary table: no such DynamoDB service in canary.endpoints; there: {known}")
+        fail(f"fivenines canary table: no such DynamoDB service in canary.endpoints; it has: {known}")
     results = []
     for spec in selected:
         outcome = (

@@ -23,7 +23,7 @@ def load_builtin(name: str) -> Scenario:
     """Load a built-in scenario; raise :class:`ScenarioError` if there is none of that name."""
     if name not in builtin_names():
         raise ScenarioError(
-            f"there is no scenario '{name}'; there is: {', '.join(builtin_names())}; or run your own with --file"
+            f"there is no scenario '{name}'; choose from: {', '.join(builtin_names())}; or run your own with --file"
         )
     return load_file(FOLDER / f"{name}.yaml")
 

@@ -89,7 +89,7 @@ async def test_entry_points_are_found_and_their_result_is_ignored(tmp_path, monk
     monkeypatch.syspath_prepend(tmp_path)
     with canary_host(python(probe="queue")) as attempt:
         assert (await attempt())[0] == ""
-    for name, remedy in (("absent", "there: plain, queue"), ("plain", "no async function")):
+    for name, remedy in (("absent", "it has: plain, queue"), ("plain", "not an async function")):
         with pytest.raises(ValueError, match=remedy):
             python(probe=name).prepare()
 

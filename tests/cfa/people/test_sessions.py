@@ -89,7 +89,7 @@ async def test_a_session_acts_only_under_its_own_name(company):
         ("DELETE", f"/v1/silences/{name}", None),
     ):
         assert (await company.engine(method, path, authorization(session), body)).has_status_and_text(
-            403, "name of the session, ann"
+            403, "name of the signed-in user, ann"
         )
     await company.console("POST", f"/api/silences/{name}/end", cookie(session), {"by": "bob"})
     assert await company.actions() == [("mute", "ann"), ("expire", "ann")]

@@ -103,7 +103,7 @@ def test_an_unknown_service_is_rejected_with_the_known_ones(tmp_path: Path) -> N
     """It is a usage error, with exit status 2."""
     result = run(tmp_path, free_port(), "--service", "cart", table="canary")
     assert result.exit_code == 2
-    assert "there: carts" in result.stderr
+    assert "it has: carts" in result.stderr
 
 
 def test_the_policy_holds_what_the_operations_need_and_no_more() -> None:
