@@ -59,13 +59,15 @@ class LogDestination:
 def log_entry(notification: Notification, context: MessageContext) -> str:
     """Return a notification's text in the log. Scripts parse its first line: ``HEADING subject · TIME · KEY``.
 
-    If the incident is about the user's services or about slowness, the subject is the message's title. Otherwise the
-    subject is the incident's scope, which says where the problem is (such as ``zone az1``), and the title follows on
-    the next line.
+    If the incident is about the user's services, slowness or the monitoring as a whole, the subject is the message's
+    title. Otherwise the subject is the incident's scope, which says where the problem is (such as ``zone az1``), and
+    the title follows on the next line.
     """
     incident = notification.incident
     message = compose(notification, context)
-    if incident.is_about_services or incident.finding == "slow":
+    # A check that no location runs, for example, has only the region as its scope, which tells the reader nothing.
+    is_about_all_monitoring = incident.category == "monitoring" and set(incident.scope) == {"region"}
+    if incident.is_about_services or incident.finding == "slow" or is_about_all_monitoring:
         return f"{heading(notification)} {message.title}{_stamp(notification)}\n{message.body}"
     labels = {key: "location" if key == "observer_zone" else key.replace("_", " ") for key in incident.scope}
     scope = ", ".join(f"{label} {incident.scope[key]}" for key, label in labels.items()) or "scope unknown"
