@@ -3,7 +3,6 @@
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from pathlib import PurePath
 
 from fivenines.importing.blackbox_http import http_check
@@ -112,7 +111,7 @@ def _alertmanagers(nodes: Sequence[Node]) -> list[Destination]:
     """Return the Alertmanagers that Prometheus notifies, so that their routes and receivers stay in use."""
     destinations: dict[str, Destination] = {}
     for config in (config for node in nodes for config in children(node, "alertmanagers")):
-        with suppress(ValueError):  # Prometheus would not start
+        try:
             section = Section(config, {})
             section.ignore("api_version", "timeout")
             scheme, prefix = section.text("scheme", "http"), section.text("path_prefix").rstrip("/")
@@ -124,4 +123,6 @@ def _alertmanagers(nodes: Sequence[Node]) -> list[Destination]:
                 destination.notes.append("alerts have fivenines' names and labels; check that your routes match them")
                 destination.changes += section.leftovers()
                 destinations.setdefault(url, destination)
+        except ValueError as error:
+            destinations[origin(config)] = Destination("blackbox", "alertmanager", origin(config), omission=str(error))
     return list(destinations.values())

@@ -11,6 +11,7 @@ from fivenines.importing.requests import (
     proxy_settings,
     reconcile_redirects,
     secret_setting,
+    server_name_setting,
     with_scheme,
 )
 from fivenines.importing.texts import one_or_list, status_setting
@@ -48,7 +49,7 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
     if hostname:
         headers = {name: value for name, value in headers.items() if name.lower() != "host"} | {"Host": hostname}
     body = files.read(local_file(files, http, "body_file")) if "body_file" in http else http.text("body")
-    check = http_request(entry.service, http.text("method") or "GET", url, headers, body)
+    check = http_request(entry, http.text("method") or "GET", url, headers, body)
     statuses = http.texts("valid_status_codes")
     if not all(status.isdecimal() for status in statuses):
         raise ValueError("valid_status_codes must be numbers")
@@ -64,10 +65,7 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
         check |= proxy_settings(entry.service, proxy)
     http.ignore("skip_resolve_phase_with_proxy", "enable_http2")
     _check_versions(entry, http.texts("valid_http_versions"))
-    tls = tls_settings(http, files)
-    host = next((value for name, value in headers.items() if name.lower() == "host"), None)
-    if host and url.startswith("https://"):
-        tls.setdefault("server_name", re.sub(r":\d+$", "", host))
+    tls = server_name_setting(url, headers) | tls_settings(http, files)
     family = ip_setting(http, url)
     return reconcile_redirects(entry, check) | tls | ({} if proxy else family)
 

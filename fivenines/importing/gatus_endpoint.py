@@ -81,7 +81,7 @@ def _http(entry: Entry, endpoint: Section, url: str, files: Files) -> Settings:
         body = json.dumps({"query": body}, ensure_ascii=False)
         if "content-type" not in map(str.lower, headers):
             headers["Content-Type"] = "application/json"
-    check = http_request(entry.service, endpoint.text("method") or "GET", url, headers, body)
+    check = http_request(entry, endpoint.text("method") or "GET", url, headers, body)
     check["follow"] = not client.flag("ignore-redirect")
     if client.flag("insecure"):
         check["verify"] = False

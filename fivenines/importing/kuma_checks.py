@@ -1,12 +1,14 @@
 """Translate one monitor of Uptime Kuma into a check or a heartbeat (pure)."""
 
 import json
+import math
 import re
 from contextlib import suppress
 from typing import Any
 
 from fivenines.importing.documents import Section
 from fivenines.importing.gatus_conditions import json_path
+from fivenines.importing.kuma_rows import header_values, json_value
 from fivenines.importing.model import Entry, Settings
 from fivenines.importing.requests import (
     basic_login,
@@ -16,6 +18,8 @@ from fivenines.importing.requests import (
     http_request,
     reconcile_redirects,
     secret_setting,
+    server_name_setting,
+    without_login,
 )
 from fivenines.importing.texts import duration_text, json_spellings, status_setting
 
@@ -27,6 +31,9 @@ _CONTENT_TYPES = {
 _ACCEPT = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 """Kuma asks for HTML first, as a browser does, and many servers choose their response by that."""
 _PLAIN_PATH = re.compile(r"(\$|[A-Za-z_]\w*)(\.[A-Za-z_]\w*|\[\d+\])*")
+_ESCAPED_IN_JSON = re.compile(r"[^ -~]|[/<>&]")
+"""Python and PHP escape what is not ASCII, PHP also the slash, and Go the other three."""
+_HTML_TAG = re.compile(r"</?[A-Za-z!]")
 _NOTES = {
     "description": "its description is not imported",
     "expiry_notification": "a certificate opens a ticket at min_days, not on the days in Kuma's settings",
@@ -34,25 +41,24 @@ _NOTES = {
 }
 
 
-def json_value(text: str, column: str, kind: type) -> Any:
-    """Return the list or dict that a column holds. Raises ``ValueError``."""
-    with suppress(ValueError):
-        if isinstance(value := json.loads(text), kind):
-            return value
-    raise ValueError(f"its column {column} does not hold the JSON that Kuma needs")
+def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
+    """Give ``entry`` its check and its timing. Raises ``ValueError`` if no check can stand for the monitor.
 
-
-def translate_monitor(entry: Entry, monitor: Section) -> None:
-    """Give ``entry`` its check and its timing. Raises ``ValueError`` if no check can stand for the monitor."""
+    ``tokens`` are those of the heartbeats so far. No two may share one.
+    """
     kind, interval = monitor.text("type"), monitor.number("interval") or 60
     if monitor.number("upside_down") or monitor.text("expected_tls_alert") != "none":
         raise ValueError("it expects a failure, which no check can")
     if kind == "group":
         raise ValueError("it is a group; each of its monitors gets its notifications")
     wait = monitor.number("maxretries") * (monitor.number("retry_interval") or interval)
-    timeout = float(monitor.text("timeout", "0")) or interval * 0.8
+    timeout = _timeout(monitor) or interval * 0.8
     if kind == "push":
-        entry.settings["heartbeat"] = heartbeat_settings(entry, monitor.text("push_token"), interval, max(wait, 10))
+        token = monitor.text("push_token")
+        entry.settings["heartbeat"] = heartbeat_settings(
+            entry, "" if token in tokens else token, interval, max(wait, 10)
+        )
+        tokens.add(token)
         entry.changes.append("its job needs the new URL; a failure is /fail, not status=down, and pages at once")
     elif kind in _CHECKS:
         entry.checks = [_CHECKS[kind](entry, monitor)]
@@ -66,15 +72,27 @@ def translate_monitor(entry: Entry, monitor: Section) -> None:
     entry.notes += [note for column, note in _NOTES.items() if monitor.text(column, "0") != "0"]
 
 
+def _timeout(monitor: Section) -> float:
+    """Return the timeout in seconds, or 0 if it has none. Kuma ignores a negative one."""
+    with suppress(ValueError):
+        if math.isfinite(seconds := float(monitor.text("timeout", "0"))):
+            return max(seconds, 0)
+    raise ValueError("its timeout is not a number of seconds")
+
+
 def _http(entry: Entry, monitor: Section) -> Settings:
+    url = monitor.text("url").strip()
     body = monitor.text("body").strip()
     implied = {"Accept": _ACCEPT}
     if body:
         implied["Content-Type"] = _CONTENT_TYPES.get(monitor.text("http_body_encoding"), "text/plain")
-    own = json_value(monitor.text("headers", "{}"), "headers", dict)
+    own = header_values(monitor, "headers")
     headers = {name: value for name, value in implied.items() if name.lower() not in map(str.lower, own)}
-    headers |= {name: value if isinstance(value, str) else json.dumps(value) for name, value in own.items()}
-    check = http_request(entry.service, monitor.text("method"), monitor.text("url").strip(), headers, body)
+    headers |= own
+    check = http_request(entry, monitor.text("method"), url, headers, body) | server_name_setting(url, headers)
+    has_other_login = "authorization" in map(str.lower, own) or monitor.text("auth_method") not in ("", "mtls")
+    if has_other_login and without_login(url) != url:
+        entry.changes.append("it has two logins, and the one in its URL is not sent")
     if monitor.text("auth_method") == "mtls" or "authorization" not in map(str.lower, own):
         check |= _login(entry, monitor)
     check |= {"status": _statuses(monitor), "follow": _at_most(entry, monitor, "maxredirects", 50) or False}
@@ -114,6 +132,9 @@ def _login(entry: Entry, monitor: Section) -> Settings:
         case "bearer":
             return secret("token", "bearer_token")
         case "mtls":
+            for column in ("tls_cert", "tls_key", "tls_ca"):
+                if column in monitor and "-----BEGIN " not in monitor.text(column):
+                    raise ValueError(f"its {column} is not in the PEM format")
             return secret("certificate", "tls_cert") | secret("key", "tls_key") | secret("ca", "tls_ca")
         case "oauth2-cc":
             client: Settings = {key: monitor.text(f"oauth_{key}") for key in ("token_url", "client_id", "scopes")}
@@ -127,6 +148,11 @@ def _keyword(entry: Entry, monitor: Section) -> Settings:
     keyword = monitor.text("keyword")
     if re.search(r'"[:,]|[:,{\[]"', keyword):
         entry.changes.append("Kuma removes the spacing from JSON before it looks for the keyword; fivenines does not")
+    if _ESCAPED_IN_JSON.search(keyword) and not _HTML_TAG.search(keyword):
+        entry.changes.append(
+            r"if the response is JSON, Kuma decodes escapes such as \u00e9 and \/ before it looks for the keyword; "
+            "here that takes a condition under require"
+        )
     return _http(entry, monitor) | {"lacks" if monitor.number("invert_keyword") else "expect_body": keyword}
 
 
@@ -162,7 +188,7 @@ def _ping(entry: Entry, monitor: Section) -> Settings:
 def _dns(entry: Entry, monitor: Section) -> Settings:
     server, *others = monitor.text("dns_resolve_server").split(",")
     if others:
-        entry.changes.append("only the first of its resolvers is asked")
+        entry.changes.append("only the first of its resolvers is queried")
     return {
         "url": f"dns://{monitor.text('hostname').strip()}",
         "type": monitor.text("dns_resolve_type"),

@@ -20,6 +20,13 @@ class Secret:
     name: str
     value: str = field(repr=False)
 
+    def __post_init__(self) -> None:
+        """Refuse what fivenines would refuse in the file, because it would then not start at all."""
+        text = self.value.strip()
+        is_pem = "-----BEGIN " in text
+        if not text or not (text.isprintable() or is_pem):
+            raise ValueError("one of its secrets is empty, or has several lines or invisible characters")
+
 
 @dataclass(slots=True, eq=False)
 class Item:
@@ -48,13 +55,20 @@ class Item:
 
     @contextmanager
     def translating(self) -> Iterator[None]:
-        """Leave the item out if the block raises ``ValueError``, so that one bad item does not stop the others."""
+        """Leave the item out if the block fails, so that one bad item does not stop the others."""
         try:
             yield
-        except ValueError as error:
-            self.omission = str(error)
-        except re.error as error:
-            self.omission = f"it has an invalid pattern: {error}"
+        except Exception as error:  # noqa: BLE001 -- another tool's file can hold anything
+            self.omission = omission_reason(error)
+
+
+def omission_reason(error: Exception) -> str:
+    """Say why an item is left out. An unforeseen error is only named, because its text may quote a secret."""
+    if isinstance(error, ValueError):
+        return str(error)
+    if isinstance(error, re.error):
+        return f"it has an invalid pattern: {error}"
+    return f"it has a value that the import cannot read ({type(error).__name__})"
 
 
 @dataclass(slots=True, eq=False)

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from fivenines.importing.documents import Files, Section, children, has_key, origin, parse_source
+from fivenines.importing.model import omission_reason
 from fivenines.importing.relabeling import Labels, relabel
 from fivenines_core.io.yaml_node import Node
 
@@ -32,6 +33,14 @@ class Target:
     problem: str | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class _Relabeling:
+    """The two lists of relabelling rules that a job has."""
+
+    of_targets: Sequence[Section]
+    of_metrics: Sequence[Section]
+
+
 def find_targets(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], notes: list[str]) -> Iterator[Target]:
     """Yield the targets of all jobs among ``nodes``. A job that cannot be read yields one target with the problem."""
     settings = {node.file: node for node in nodes if has_key(node, "scrape_configs", "scrape_config_files")}
@@ -51,8 +60,16 @@ def find_targets(nodes: Sequence[Node], files: Files, environ: Mapping[str, str]
                 yield from _scrape_resource_targets(name, section.section("spec"))
             elif any(has_key(child, "url") for child in children(node.get("serviceMonitor") or node, "targets")):
                 yield from _helm_targets(section.section("serviceMonitor"))
-        except ValueError as error:
-            yield Target(name, node, problem=str(error))
+        except Exception as error:  # noqa: BLE001 -- one odd job must not stop the others
+            yield Target(name, node, problem=omission_reason(error))
+
+
+def _or_problem(template: Target, targets: Iterator[Target]) -> Iterator[Target]:
+    """Yield ``targets``. If reading them fails, yield ``template`` with the problem, so that the job goes on."""
+    try:
+        yield from targets
+    except ValueError as error:
+        yield replace(template, problem=str(error))
 
 
 def _asks_for_probes(node: Node) -> bool:
@@ -74,13 +91,13 @@ def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]
     interval = job.seconds("scrape_interval") or defaults.seconds("scrape_interval", DEFAULT_INTERVAL_SECONDS)
     timeout = job.seconds("scrape_timeout") or defaults.seconds("scrape_timeout", DEFAULT_TIMEOUT_SECONDS)
     template = Target(name, job.node, interval_seconds=interval, timeout_seconds=timeout)
-    groups = list(job.sections("static_configs"))
+    groups = _listed(job, "static_configs")
     for discovery in job.sections("file_sd_configs"):
         patterns = discovery.texts("files")
         found = {pattern: files.find(pattern, job.node.file) for pattern in patterns}
         for file in (file for matches in found.values() for file in matches):
             try:
-                groups += [job.wrap(node) for root in parse_source(files.read(file), file) for node in root.as_list()]
+                groups += [node for root in parse_source(files.read(file), file) for node in root.as_list()]
             except ValueError as error:
                 yield replace(template, problem=str(error))
         if missing := ", ".join(pattern for pattern, matches in found.items() if not matches):
@@ -91,16 +108,36 @@ def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]
                 yield replace(template, problem=problem)
     for key in (key for key in job.node.mapping() if key.endswith("_sd_configs") and key != "file_sd_configs"):
         yield replace(template, problem=f"its targets come from {key}, which only a running Prometheus can list")
+    rules = _Relabeling(job.sections("relabel_configs"), job.sections("metric_relabel_configs"))
+    yield from _group_targets(job, template, groups, base, rules)
+
+
+def _listed(section: Section, key: str) -> list[Node]:
+    node = section.node.get(key)
+    return list(node.as_list()) if node else []
+
+
+def _group_targets(
+    job: Section, template: Target, groups: list[Node], base: Labels, rules: _Relabeling
+) -> Iterator[Target]:
+    """Yield the targets of groups, each of which has a list of addresses and their labels."""
+
+    def read(group: Node, target: Target) -> Iterator[Target]:
+        labels = base | job.wrap(group).pairs("labels") | {"__address__": target.node.text()}
+        yield from _relabelled(job, target, labels, rules)
+
     for group in groups:
-        for node in children(group.node, "targets"):
-            labels = base | group.pairs("labels") | {"__address__": node.text()}
-            if (final := relabel(labels, job.sections("relabel_configs"))) is not None:
-                yield from _relabelled(job, replace(template, node=node), final, job.sections("metric_relabel_configs"))
+        if not group.is_null and not isinstance(group.value, dict):
+            yield replace(template, node=group, problem="a group of targets must be a mapping with the key targets")
+        for node in children(group, "targets"):
+            target = replace(template, node=node)
+            yield from _or_problem(target, read(group, target))
 
 
-def _relabelled(job: Section, template: Target, labels: Labels, metric_rules: Sequence[Section]) -> Iterator[Target]:
-    """Yield the target that the final ``labels`` describe, unless they do not ask for a probe."""
-    if not labels.get("__metrics_path__", "/probe").endswith("/probe"):
+def _relabelled(job: Section, template: Target, discovered: Labels, rules: _Relabeling) -> Iterator[Target]:
+    """Yield the target that the labels describe after ``rules``, unless it is dropped or is no probe."""
+    labels = relabel(discovered, rules.of_targets)
+    if labels is None or not labels.get("__metrics_path__", "/probe").endswith("/probe"):
         return
     parameters = {key.removeprefix("__param_"): value for key, value in labels.items() if key.startswith("__param_")}
     timing = job.wrap(replace(job.node, value={key: replace(job.node, value=text) for key, text in labels.items()}))
@@ -113,7 +150,7 @@ def _relabelled(job: Section, template: Target, labels: Labels, metric_rules: Se
         exporter=labels.get("__address__", ""),
         interval_seconds=timing.seconds("__scrape_interval__", template.interval_seconds),
         timeout_seconds=timing.seconds("__scrape_timeout__", template.timeout_seconds),
-        labels=relabel(series, metric_rules) or series,
+        labels=relabel(series, rules.of_metrics) or series,
         parameters=parameters,
         problem=None if address else "its job passes no target to the exporter",
     )
@@ -126,46 +163,56 @@ def _probe_targets(resource: Section) -> Iterator[Target]:
     if "ingress" in spec.section("targets"):
         yield replace(template, problem="its targets are Ingresses, which only a running cluster can list")
     static = spec.section("targets").section("staticConfig")
-    for node in children(static.node, "static") or children(static.node, "targets"):
+    rules = _Relabeling(static.sections("relabelingConfigs"), spec.sections("metricRelabelings"))
+
+    def read(target: Target) -> Iterator[Target]:
         labels = {
             "job": spec.text("jobName") or f"probe/{namespace}/{name}",
             "namespace": namespace,
             **static.pairs("labels"),
             **_parameter_labels(spec),
             "__param_module": spec.text("module", DEFAULT_MODULE),
-            "__param_target": node.text(),
-            "instance": node.text(),
+            "__param_target": target.node.text(),
+            "instance": target.node.text(),
             "__address__": spec.section("prober").text("url", "blackbox"),
         }
-        if (final := relabel(labels, static.sections("relabelingConfigs"))) is not None:
-            yield from _relabelled(spec, replace(template, node=node), final, spec.sections("metricRelabelings"))
+        yield from _relabelled(spec, target, labels, rules)
+
+    for node in children(static.node, "static") or children(static.node, "targets"):
+        target = replace(template, node=node)
+        yield from _or_problem(target, read(target))
 
 
 def _scrape_resource_targets(name: str, spec: Section) -> Iterator[Target]:
     """Yield the targets of a ScrapeConfig, or those that the endpoints of a monitor pass as parameters."""
-    for job in (*spec.sections("endpoints"), *spec.sections("podMetricsEndpoints")) or (spec,):
-        if not _asks_for_probes(job.node):
-            continue
-        template = _operator_target(name, job)
-        base = {"job": name, "__metrics_path__": job.text("path") or job.text("metricsPath"), **_parameter_labels(job)}
-        found = [
-            (node, group.pairs("labels") | {"__address__": node.text()})
-            for group in job.sections("staticConfigs")
-            for node in children(group.node, "targets")
-        ]
-        if not found and "__param_target" in base:
-            found = [(job.node, {"__address__": name, "instance": base["__param_target"]})]
-        if not found or any(key.endswith("SDConfigs") for key in job.node.mapping()):
-            yield replace(template, problem="its targets are discovered, so only a running cluster can list them")
-        for node, labels in found:
-            if final := relabel(base | labels, job.sections("relabelings")):
-                yield from _relabelled(job, replace(template, node=node), final, job.sections("metricRelabelings"))
+    endpoints = _listed(spec, "endpoints") + _listed(spec, "podMetricsEndpoints")
+    for node in filter(_asks_for_probes, endpoints or [spec.node]):
+        yield from _or_problem(Target(name, node), _endpoint_targets(name, spec, node))
+
+
+def _endpoint_targets(name: str, spec: Section, endpoint: Node) -> Iterator[Target]:
+    job = spec.wrap(endpoint)
+    template = _operator_target(name, job)
+    base = {"job": name, "__metrics_path__": job.text("path") or job.text("metricsPath"), **_parameter_labels(job)}
+    rules = _Relabeling(job.sections("relabelings"), job.sections("metricRelabelings"))
+    groups = _listed(job, "staticConfigs")
+    has_list = any(children(group, "targets") for group in groups)
+    has_parameter = "__param_target" in base
+    if not (has_list or has_parameter) or any(key.endswith("SDConfigs") for key in job.node.mapping()):
+        yield replace(template, problem="its targets are discovered, so only a running cluster can list them")
+    if has_list:
+        yield from _group_targets(job, template, groups, base, rules)
+    elif has_parameter:
+        labels = base | {"__address__": name, "instance": base["__param_target"]}
+        yield from _relabelled(job, template, labels, rules)
 
 
 def _helm_targets(monitor: Section) -> Iterator[Target]:
     """Yield the targets in the values of the chart prometheus-blackbox-exporter."""
     defaults = monitor.section("defaults")
-    for target in monitor.sections("targets"):
+
+    def read(node: Node) -> Iterator[Target]:
+        target = monitor.wrap(node)
         name, url = target.text("name"), target.text("url")
         yield Target(
             name,
@@ -177,6 +224,9 @@ def _helm_targets(monitor: Section) -> Iterator[Target]:
             labels={"instance": url, "target": name},
             parameters={"hostname": target.text("hostname")} if "hostname" in target else {},
         )
+
+    for node in _listed(monitor, "targets"):
+        yield from _or_problem(Target("serviceMonitor", node), read(node))
 
 
 def _operator_target(name: str, spec: Section) -> Target:

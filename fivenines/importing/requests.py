@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Mapping
-from urllib.parse import unquote
+from urllib.parse import unquote, urlsplit
 
 from fivenines.importing.model import Entry, Secret, Settings
 from fivenines.importing.texts import duration_text, has_variable
@@ -18,19 +18,52 @@ def secret_setting(key: str, value: str, name: str) -> Settings:
     return {key: value} if has_variable(value) else {f"{key}_file": Secret(name, value.replace("$${", "${"))}
 
 
-def http_request(service: str, method: str, url: str, headers: Mapping[str, str], body: str = "") -> Settings:
+def http_request(entry: Entry, method: str, url: str, headers: Mapping[str, str], body: str = "") -> Settings:
     """Return a request in shorthand."""
-    target = _USER_INFO.sub("", url, count=1)
+    target = without_login(url)
     check: Settings = {method.lower(): target} if method.lower() in METHOD_KEYS else {"url": target, "method": method}
     for name, value in headers.items():
-        if SECRET_NAME.search(name) and value.strip() and not has_variable(value):
-            secret = Secret(f"{service}-{name}", value.replace("$${", "${"))
+        if "$" in name:
+            entry.changes.append(
+                f"the header {name} is not sent, because a variable cannot hold a header's name; "
+                "add it under headers, with only its value in the variable"
+            )
+        elif SECRET_NAME.search(name) and value.strip() and not has_variable(value):
+            secret = Secret(f"{entry.service}-{name}", value.replace("$${", "${"))
             check.setdefault("header_files", {})[name] = secret
         else:
             check.setdefault("headers", {})[name] = value
-    if (login := _USER_INFO.search(url)) and "authorization" not in map(str.lower, headers):
-        check |= basic_login(service, unquote(login[1]), unquote(login[2] or ""))
+    if "authorization" not in map(str.lower, headers):
+        check |= url_login(entry.service, url)
     return check | ({"body": body} if body else {})
+
+
+def is_web_url(url: str) -> bool:
+    """Return True for an http:// or https:// URL with a host."""
+    try:
+        parts = urlsplit(url)
+    except ValueError:
+        return False
+    return parts.scheme in ("http", "https") and bool(parts.hostname)
+
+
+def without_login(url: str) -> str:
+    """Return the URL without its user and password."""
+    return _USER_INFO.sub("", url, count=1)
+
+
+def url_login(name: str, url: str) -> Settings:
+    """Return the settings for the user and password in a URL, if it has them."""
+    login = _USER_INFO.search(url)
+    return basic_login(name, unquote(login[1]), unquote(login[2] or "")) if login else {}
+
+
+def server_name_setting(url: str, headers: Mapping[str, str]) -> Settings:
+    """Return ``server_name`` for a tool that expects the certificate of the name in the Host header."""
+    host = next((value for name, value in headers.items() if name.lower() == "host"), None)
+    if host and url.lower().startswith("https://"):
+        return {"server_name": re.sub(r":\d+$", "", host)}
+    return {}
 
 
 def reconcile_redirects(entry: Entry, check: Settings) -> Settings:

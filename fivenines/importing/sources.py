@@ -8,10 +8,12 @@ from fivenines.importing.documents import SOURCE_KEYS, Files, children, has_key,
 from fivenines.importing.gatus import import_gatus
 from fivenines.importing.kuma import import_kuma
 from fivenines.importing.model import Findings
+from fivenines.importing.texts import scalars
 from fivenines.importing.upptime import import_upptime
 from fivenines.importing.url_list import read_url_list
 from fivenines_core.io.yaml_node import Node
 
+_BODY_SEARCHES = ("expect_body", "expect_body_pattern", "lacks", "lacks_pattern")
 _OTHER_FORMATS = {
     r"\s*<[!?]?[\w-]+[\s>]": "HTML or XML",
     r"\{\\rtf": "rich text",
@@ -48,6 +50,9 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
     import_gatus(nodes, files, environ, findings)
     import_blackbox(nodes, files, environ, findings)
     import_upptime(nodes, environ, findings)
+    for entry in findings.entries:
+        if any(key in _BODY_SEARCHES for key, _ in scalars(entry.checks)):
+            entry.notes.append("only the first 1 MiB of the body is searched, so a longer page may fail")
     return findings
 
 

@@ -8,7 +8,7 @@ from itertools import islice, pairwise
 from fivenines.importing.documents import Section, children, has_key, map_texts, origin
 from fivenines.importing.model import Entry, Findings, Settings
 from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, reconcile_redirects, with_scheme
-from fivenines.importing.texts import duration_text, service_name, status_setting
+from fivenines.importing.texts import duration_text, has_variable, service_name, status_setting
 from fivenines_core.io.yaml_node import Node
 
 DEFAULT_SCHEDULE = "*/5 * * * *"
@@ -69,7 +69,7 @@ def _interval(entry: Entry, schedule: str) -> float:
         runs = []
     gaps = {(later - earlier).total_seconds() for earlier, later in pairwise(runs)}
     if not gaps:
-        entry.changes.append(f"workflowSchedule.uptime, {schedule}, is no schedule; it is checked every 5m")
+        entry.changes.append(f"workflowSchedule.uptime, {schedule}, is not a valid schedule; it is checked every 5m")
     elif len(gaps) > 1:
         entry.notes.append(f"the schedule {schedule} became its shortest interval")
     return min(gaps, default=300)
@@ -110,10 +110,26 @@ def _site(entry: Entry, site: Section) -> None:
     entry.settings |= {"within": duration_text(timeout), "page_after": duration_text(CONFIRMATION_SECONDS)}
 
 
+def _headers(entry: Entry, site: Section) -> dict[str, str]:
+    """Read the header lines as curl does, to which Upptime hands them."""
+    headers: dict[str, str] = {}
+    for line in site.texts("headers"):
+        name, _, value = map(str.strip, line.partition(":"))
+        if name.lower() in map(str.lower, headers):
+            entry.changes.append(f"of its headers named {name}, only the first is sent")
+        elif value:
+            headers[name] = value
+        elif name.endswith(";"):  # curl's spelling of an empty header
+            headers[name.removesuffix(";")] = ""
+        elif has_variable(name):  # a secret holds the whole line; http_request reports that
+            headers[name] = ""
+        else:
+            entry.changes.append("a header without a value is not imported")
+    return headers
+
+
 def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
-    headers = {
-        name.strip(): value.strip() for name, _, value in (line.partition(":") for line in site.texts("headers"))
-    }
+    headers = _headers(entry, site)
     body = site.text("body")
     if body and "content-type" not in map(str.lower, headers):
         headers["Content-Type"] = "application/x-www-form-urlencoded"  # as curl does
@@ -121,12 +137,14 @@ def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
         url = f"https://{url}"
     if not hosted:
         site.ignore("port")  # Upptime takes it from the URL
-    check = http_request(entry.service, site.text("method") or "GET", with_scheme(url), headers, body)
+    check = http_request(entry, site.text("method") or "GET", with_scheme(url), headers, body)
     statuses = site.texts("expectedStatusCodes")
     if not all(status.isdecimal() for status in statuses):
         raise ValueError("expectedStatusCodes must be numbers")
     check["status"] = status_setting([int(status) for status in statuses] or DEFAULT_STATUSES)
     check["follow"] = False if hosted else site.number("maxRedirects", 3) or False
+    if check["follow"] and "post" in check:
+        entry.notes.append("after a redirect with status 301, 302 or 303, it sends a GET; Upptime kept the POST")
     if "connectTimeout" in site:
         site.ignore("connectTimeout")
         entry.notes.append("connectTimeout has no limit of its own; within covers the whole request")

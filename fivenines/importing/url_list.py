@@ -108,7 +108,7 @@ def _entry(row: _Row, file: str) -> Entry:
         if row.name not in ("", entry.service):
             entry.settings["title"] = literal(row.name)
         if url.lower().startswith("http"):
-            entry.checks = [http_request(entry.service, "GET", url, {}) | {"follow": True}]
+            entry.checks = [http_request(entry, "GET", url, {}) | {"follow": True}]
             entry.notes.append("redirects are followed, and the last status must be 200")
         else:
             entry.checks = [database_check(entry.service, url)]

@@ -3,11 +3,13 @@
 import os
 import re
 from collections.abc import Iterator
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Any
 
 import typer
 
+from cfa.config.destinations import Destination
 from fivenines.commands.setup.importing_files import SecretFiles, SourceFiles
 from fivenines.commands.shared.options import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.writing import rewrite
@@ -16,7 +18,7 @@ from fivenines.config.additions import NotEditable, add_sections
 from fivenines.config.includes import Includes
 from fivenines.config.origin import NO_COMPONENT
 from fivenines.config.written_secrets import written_secret
-from fivenines.importing.model import Findings, Settings
+from fivenines.importing.model import Findings, Secret, Settings
 from fivenines.importing.plan import plan_additions
 from fivenines.importing.report import report_json, report_lines
 from fivenines.importing.sources import read_sources
@@ -60,6 +62,7 @@ def import_checks(
     findings = read_sources(sources.named, sources.found, sources, os.environ)
     if not findings.entries:
         fail("\n".join(map(one_line, (*findings.problems, *findings.notes, _NOTHING_FOUND))))
+    _check_apprise_urls(findings)
     additions = plan_additions(findings, existing, _find_problem, secrets.path_for)
     values = [str(value) for _, value in scalars(additions)]
     findings.notes.extend(_secret_notes(additions))
@@ -82,6 +85,20 @@ def import_checks(
         _print_report(findings, outcome, dry_run=dry_run)
     if findings.problems or all(entry.omission for entry in findings.entries):
         raise typer.Exit(FINDING)
+
+
+def _check_apprise_urls(findings: Findings) -> None:
+    """Leave out each destination whose URL Apprise refuses, because fivenines would not start with it."""
+    if find_spec("apprise") is None:
+        return
+    for destination in findings.destinations:
+        url = destination.notify.get("apprise", {}).get("url_file")
+        if isinstance(url, Secret):
+            from cfa.delivery.destinations.by_apprise import url_problem  # noqa: PLC0415 -- most imports do not need it
+
+            with destination.translating():
+                if url_problem(Destination(kind="apprise", url=url.value)):
+                    raise ValueError("Apprise does not accept its address or key; add an Apprise URL to notify")
 
 
 def _secret_notes(additions: Settings) -> Iterator[str]:

@@ -81,6 +81,7 @@ def _read_kuma_database(path: Path) -> Settings:
     try:
         with closing(sqlite3.connect(uri, uri=True)) as database:
             database.row_factory = sqlite3.Row
+            database.text_factory = lambda text: text.decode(errors="replace")  # or one bad byte would hide every row
             database.execute("BEGIN")
             tables = {row["name"] for row in database.execute("SELECT name FROM sqlite_master WHERE type = 'table'")}
             monitors, notifications, links = (
