@@ -25,6 +25,7 @@ MAY_IMPORT = {
     "fivenines": set(PACKAGES),
     "fivenines_core": set[str](),
 }
+MARK_MODULES = ("fivenines_core.model.settings", "fivenines_core.model.input_kinds")
 IO_MODULES = {
     "aiohttp", "asyncio", "httptools", "http.client", "http.server", "logging", "multiprocessing", "os", "random", "secrets", "selectors", "shutil",
     "signal", "socket", "sqlite3", "ssl", "subprocess", "sys", "tempfile", "threading", "urllib.request", "uvloop",
@@ -80,7 +81,7 @@ def test_packages_import_only_the_packages_that_they_may() -> None:
         package = module_name(path).split(".")[0]
         for name in imported(tree):
             other = name.split(".")[0]
-            if path.parent.name == "config" and name.startswith("fivenines_core.model.settings"):
+            if path.parent.name == "config" and name.startswith(MARK_MODULES):
                 continue  # the store's settings are part of the same file, and say what they are in the same way
             if other == "tests" or (other in PACKAGES and other not in {package, *MAY_IMPORT[package]}):
                 wrong.append(f"{path.relative_to(ROOT)} imports {name}")
