@@ -23,6 +23,7 @@ from urllib.parse import quote
 
 from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_status
 from cfa.delivery.destinations.apprise_receivers import for_each_target, receiver_name
+from cfa.delivery.destinations.chat_markup import CONVERTED_MARKDOWN, PLAIN
 from cfa.delivery.destinations.chat_text import DIALECTS, Dialect, Post, build_posts
 from cfa.delivery.destinations.http import RESPONSE_SECONDS, SecretSource, read_secret
 from cfa.delivery.destinations.layout import Entry, Tone
@@ -68,6 +69,9 @@ class Plugin:
         self._priority = getattr(plugin, "priority", 0)
         self.name = receiver_name(plugin.url())
 
+        # The posts fit already. If Apprise split or truncated them again, it could cut a link.
+        self._truncates = plugin.overflow_mode == "truncate"
+        plugin.overflow_mode = library.OverflowMode.UPSTREAM
         # Despite its name, ``request_rate_per_sec`` is the pause between two requests. If a plugin only inherits
         # Apprise's default of 5.5 s, the pause is not a real limit of the service, and is dropped.
         if plugin.request_rate_per_sec == library.NotifyBase.request_rate_per_sec:
@@ -94,7 +98,7 @@ class Plugin:
         dialect = self._dialect()
         posts = build_posts(entries, dialect)
         # The user's URL asks for long messages to be cut off, so only the first post is sent, and counts as the whole.
-        if len(entries) == 1 and self._plugin.overflow_mode == "truncate":
+        if len(entries) == 1 and self._truncates:
             return [Step(partial(self._send_post, posts[0], dialect), posts[-1].completes)]
         return [Step(partial(self._send_post, post, dialect), post.completes) for post in posts]
 
@@ -102,9 +106,12 @@ class Plugin:
         """Return the service's markup and length limit: from our own table, or else from what the plugin declares."""
         plugin = self._plugin
         has_title = plugin.title_maxlen >= MAX_FIRST_LINE_CHARS and not plugin.overflow_amalgamate_title
-        return DIALECTS.get(self._scheme) or Dialect(
-            max_length=plugin.body_maxlen, has_title=has_title, has_symbols=False
-        )
+        declared = Dialect(max_length=plugin.body_maxlen, has_title=has_title, has_symbols=False)
+        dialect = DIALECTS.get(self._scheme, declared)
+        # When Apprise turns plain text into Markdown, it puts backslashes into the links too.
+        if dialect.markup is PLAIN and plugin.resolve_format("text") == "markdown":
+            return replace(dialect, markup=CONVERTED_MARKDOWN)
+        return dialect
 
     def _send_event(self, entry: Entry, key_attribute: str) -> None:
         """Open, update or close the incident's own alert in a pager.
@@ -139,7 +146,7 @@ class Plugin:
             self._plugin.click = post.url
         client = self._library.Apprise()
         client.add(self._plugin)
-        body_format = None if dialect.markdown_link else "text"  # without a format, Apprise converts nothing
+        body_format = dialect.markup.apprise_format
         send = partial(client.notify, post.body, post.title, notify_type=post.tone, body_format=body_format)
         self._call(send, harmless_status=harmless_status)
 

@@ -8,21 +8,13 @@ something fails, and then details and links. A *digest* combines several message
 """
 
 import json
-import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from urllib.parse import quote
 
+from cfa.delivery.destinations.chat_markup import DISCORD, GOOGLE_CHAT, MARKDOWN, PLAIN, ZULIP, Markup, without_mentions
 from cfa.delivery.destinations.layout import SYMBOLS, Entry, Tone, digest_headline
 from cfa.messages.message import Link
-
-_MARKDOWN = re.compile(r"[\\`*_~|\[\]<>#{}]|^[-+]|&(?=#?\w+;)|:(?=//|(?!\d\d:)[\w+-]+:)")
-"""Characters that begin formatting, a list, an entity, a link or an emoji. A time such as 09:00:02 is no emoji.
-
-The alternatives, in order: a formatting character anywhere; ``-`` or ``+`` at the start; the ``&`` of an entity such as
-``&amp;``; and the colon of ``://``, or the first colon of an emoji such as ``:fire:``.
-"""
 
 
 def utf16_length(text: str) -> int:
@@ -35,42 +27,20 @@ def json_length(text: str) -> int:
     return len(json.dumps(text)) - 2  # without the enclosing quotes
 
 
-def without_mentions(text: str) -> str:
-    """Put a zero-width space after each ``@``, so that ``@everyone`` looks the same and notifies nobody."""
-    return text.replace("@", "@\u200b")
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dialect:
     """The markup and the length limit of a service.
 
-    ``markdown_link`` is the template of a link, and also says whether the service reads Markdown at all. If it is
-    empty, the text is plain and Apprise converts it. With ``has_title``, the first line is sent as a title, which does
-    not count towards ``max_length``. With ``has_symbols``, the first line begins with a coloured circle.
+    With ``has_title``, the first line is sent as a title, which does not count towards ``max_length``. With
+    ``has_symbols``, the first line begins with a coloured circle.
     """
 
     max_length: int
     length: Callable[[str], int] = utf16_length
-    markdown_link: str = ""
+    markup: Markup = PLAIN
     newline: str = "\n"
     has_title: bool = False
     has_symbols: bool = True
-
-    def escape(self, text: str) -> str:
-        """Return a line in which nothing is markup or a mention."""
-        if self.markdown_link:
-            text = _MARKDOWN.sub(r"\\\g<0>", text)  # put a backslash before each match
-        return without_mentions(text)
-
-    def bold(self, text: str) -> str:
-        """Escape a line, and make it bold if the service can."""
-        return f"**{self.escape(text)}**" if self.markdown_link else self.escape(text)
-
-    def link(self, link: Link) -> str:
-        """Return a line with a link."""
-        if not self.markdown_link:
-            return f"{link.label}: {link.url}"
-        return self.markdown_link.format(label=self.escape(link.label), url=quote(link.url, safe="%/:?#&=+,;"))
 
     def fits(self, text: str) -> bool:
         """Return whether the service accepts a text of this length."""
@@ -79,11 +49,13 @@ class Dialect:
 
 DIALECTS = {
     # Discord allows 2,000 characters. The rest is left for the mentions that ``?ping=`` in the URL adds.
-    "discord": Dialect(max_length=1900, markdown_link="[{label}](<{url}>)"),
+    "discord": Dialect(max_length=1900, markup=DISCORD),
     "tgram": Dialect(max_length=4096),
     "ntfys": Dialect(max_length=4096, length=json_length, has_title=True),
-    "workflow": Dialect(max_length=24_000, length=json_length, markdown_link="[{label}]({url})", newline="\n\n"),
-    "mmosts": Dialect(max_length=4000, markdown_link="[{label}]({url})"),
+    "workflow": Dialect(max_length=24_000, length=json_length, markup=MARKDOWN, newline="\n\n"),
+    "mmosts": Dialect(max_length=4000, markup=MARKDOWN),
+    "gchat": Dialect(max_length=4000, markup=GOOGLE_CHAT, has_symbols=False),
+    "zulip": Dialect(max_length=10_000, markup=ZULIP, has_symbols=False),
 }
 """The services whose rules Apprise does not fully describe, by the URL scheme of their plugin (its TLS form).
 
@@ -129,13 +101,14 @@ def _first_line(entry: Entry, dialect: Dialect) -> str:
 def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
     message = entry.message
     if not dialect.has_title:
-        yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
+        yield from _cut(_first_line(entry, dialect), dialect.markup.bold, dialect)
     rows = (f"{row.service}: {row.text}" for row in message.services)
     facts = (f'{label}: "{text}"' if is_quote else f"{label}: {text}" for label, text, is_quote in message.facts)
     for line in (message.lead, *rows, *facts):
-        yield from _cut(line, dialect.escape, dialect)
-    for link in message.links:
-        yield from _cut(dialect.link(link), _unchanged, dialect)
+        yield from _cut(line, dialect.markup.text, dialect)
+    if message.runbook:
+        yield _link_line([message.runbook], dialect)
+    yield _link_line([message.link, *entry.shorter_links], dialect)
 
 
 def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
@@ -143,14 +116,21 @@ def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
         # An empty line sets the entries apart, unless the service has one after every line.
         if number > 0 and dialect.newline == "\n":
             yield ""
-        yield from _cut(_first_line(entry, dialect), dialect.bold, dialect)
-        yield from _cut(entry.message.brief, dialect.escape, dialect)  # the lead, and any further services
-        yield from _cut(dialect.link(entry.message.link), _unchanged, dialect)
+        yield from _cut(_first_line(entry, dialect), dialect.markup.bold, dialect)
+        yield from _cut(entry.message.brief, dialect.markup.text, dialect)  # the lead, and any further services
+        yield _link_line([entry.message.link, *entry.shorter_links], dialect)
 
 
-def _unchanged(line: str) -> str:
-    """Return a line as it is. This is the ``render`` of a link, which is formatted already."""
-    return line
+def _link_line(choices: Sequence[Link], dialect: Dialect) -> str:
+    """Return a line with the first of these links that fits into one post. A link that was cut would not open."""
+    for link in choices:
+        line = dialect.markup.link(link)
+        if dialect.fits(line):
+            return line
+        # An SMS often has room for a one-tap link only without its label.
+        if dialect.markup is PLAIN and dialect.fits(link.url):
+            return link.url
+    return dialect.markup.text(f"{choices[0].label}: the link is too long to send here")
 
 
 def _cut(line: str, render: Callable[[str], str], dialect: Dialect) -> Iterator[str]:

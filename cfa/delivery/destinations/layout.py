@@ -1,4 +1,4 @@
-"""Layout shared by the destinations: the colour of a message, and the order of a digest (pure).
+"""Layout shared by the destinations: the colour of a message, its links, and the order of a digest (pure).
 
 A *digest* is one message that combines several notifications. A notification's kind (``notify``) is "trigger" for a
 page, "update", "resolve" for the end of an incident, or "ticket" for a problem that can wait.
@@ -11,7 +11,8 @@ from typing import Literal
 
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
-from cfa.messages.message import Message, MessageContext
+from cfa.messages.message import Link, Message, MessageContext
+from fivenines_core.model.plain_text import shorten
 
 Tone = Literal["failure", "warning", "info", "success"]
 """The colour of a message. The names are the notification types of the Apprise library."""
@@ -24,10 +25,14 @@ _URGENCY = {"trigger": 0, "resolve": 1, "update": 2, "ticket": 3}
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A notification with its message."""
+    """A notification with its message.
+
+    ``shorter_links`` can stand in for the message's link where that is too long. The best comes first.
+    """
 
     notification: Notification
     message: Message
+    shorter_links: tuple[Link, ...] = ()
 
     @property
     def tone(self) -> Tone:
@@ -40,7 +45,7 @@ class Entry:
 def digest_entries(notifications: Sequence[Notification], context: MessageContext) -> list[Entry]:
     """Return the entries of a digest: the most urgent incident first, and within an incident in the given order."""
     groups = sorted(_by_incident(notifications), key=lambda group: _urgency(_most_urgent_current(group)))
-    return [Entry(notification, compose(notification, context)) for group in groups for notification in group]
+    return [_entry(notification, context) for group in groups for notification in group]
 
 
 def digest_headline(entries: Sequence[Entry]) -> Entry:
@@ -50,6 +55,25 @@ def digest_headline(entries: Sequence[Entry]) -> Entry:
     message = next(entry.message for entry in entries if entry.notification is first)
     others = f" (+{len(entries) - 1} more)" if len(entries) > 1 else ""
     return Entry(first, replace(message, heading=message.heading + others))
+
+
+def shorten_before_links(text: str, links: Sequence[Link], max_chars: int) -> str:
+    """Shorten a message's plain text, which ends with a line for each of these links, without cutting a link."""
+    if len(text) <= max_chars:
+        return text
+    link_lines = [f"\n{link.label}: {link.url}" for link in links]
+    words = text.removesuffix("".join(link_lines))
+    # A link that would crowd out the words is left out.
+    fair_share = max_chars // (len(links) + 1)
+    ending = "".join(line for line in link_lines if len(line) <= fair_share)
+    return shorten(words, max_chars - len(ending)) + ending
+
+
+def _entry(notification: Notification, context: MessageContext) -> Entry:
+    incident_id = notification.incident.folded_into or notification.incident.id
+    to_own_services = context.link("Details", incident_id, notification.services)
+    to_whole_incident = context.link("Details", incident_id)
+    return Entry(notification, compose(notification, context), (to_own_services, to_whole_incident))
 
 
 def _by_incident(notifications: Sequence[Notification]) -> list[list[Notification]]:

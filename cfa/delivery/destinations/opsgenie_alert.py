@@ -9,11 +9,12 @@ or nobody would be notified.
 """
 
 import html
+from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from cfa.delivery.destinations.layout import Entry
+from cfa.delivery.destinations.layout import Entry, shorten_before_links
 from cfa.incidents.notification import TICKET_SUFFIX
-from fivenines_core.model.plain_text import shorten
+from cfa.messages.message import Link
 
 MAX_MESSAGE_CHARS = 130
 MAX_DESCRIPTION_CHARS = 15_000
@@ -43,13 +44,13 @@ def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
     """
     notification = entry.notification
     # A message's ``text`` is all of it: its ``first_line`` and its ``body``.
-    note = _escape(entry.message.text, MAX_DESCRIPTION_CHARS)
+    note = _escape(entry.message.text, MAX_DESCRIPTION_CHARS, entry.message.links)
     requests = []
     for action, suffix in notification.events:
         alias = dedup_prefix + notification.incident.id + suffix
         if action == "trigger":
             title = _escape(entry.message.first_line, MAX_MESSAGE_CHARS)
-            description = _escape(entry.message.body, MAX_DESCRIPTION_CHARS)
+            description = _escape(entry.message.body, MAX_DESCRIPTION_CHARS, entry.message.links)
             # An outage that is already over must wake nobody.
             is_urgent = suffix != TICKET_SUFFIX and not notification.is_end
             requests.append(AlertRequest("create", alias, description, title, is_urgent))
@@ -62,14 +63,15 @@ def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
     return requests
 
 
-def _escape(text: str, max_chars: int) -> str:
-    """Escape text for fields that Opsgenie reads as HTML, and shorten it without cutting an entity."""
+def _escape(text: str, max_chars: int, links: Sequence[Link] = ()) -> str:
+    """Escape text for fields that Opsgenie reads as HTML, and shorten it without cutting an entity or a link."""
+    shortened = text
     while True:
-        escaped = html.escape(text, quote=False)
+        escaped = html.escape(shortened, quote=False)
         excess = len(escaped) - max_chars
         if excess <= 0:
             return escaped
         # Escaping turns one character into at most five, so removing a fifth of the excess never removes too much. The
         # loop repeats until the text fits.
         chars_to_remove = max(1, excess // len("&amp;"))
-        text = shorten(text, len(text) - chars_to_remove)
+        shortened = shorten_before_links(text, links, len(shortened) - chars_to_remove)

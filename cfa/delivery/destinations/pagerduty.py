@@ -13,6 +13,7 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access, Destination
 from cfa.delivery.destinations.alert import rfc3339
 from cfa.delivery.destinations.http import JsonPoster, SecretSource, SecretText, read_secret
+from cfa.delivery.destinations.layout import shorten_before_links
 from cfa.incidents.notification import Notification, PagerEvent
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
@@ -119,7 +120,7 @@ def _details(message: Message) -> dict[str, Any]:
         # Facts with the same label share one field, with a line for each.
         field_text = f"{details[label]}\n{text}" if label in details else text
         details[label] = shorten(field_text, MAX_TEXT_CHARS)
-    return details | {"page": shorten(message.text, MAX_TEXT_CHARS)}
+    return details | {"page": shorten_before_links(message.text, message.links, MAX_TEXT_CHARS)}
 
 
 def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> PagerDutyDestination:
