@@ -5,9 +5,8 @@ from functools import cache
 from http import HTTPStatus
 from typing import Any
 
-import msgspec
-
 from cfa.openapi.routes import ROUTES, Route
+from cfa.openapi.schemas import build_schemas
 from cfa.openapi.shapes import Error
 
 JSON = "application/json"
@@ -32,7 +31,7 @@ def describe() -> dict[str, Any]:
     """Return the body of ``GET /v1/openapi.json``."""
     used = [kind for route in ROUTES for kind in (route.response, route.body, *route.query.values())]
     kinds = [Error, *(kind for kind in used if not isinstance(kind, str))]
-    schemas, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
+    schemas, components = build_schemas(kinds)
     schema_of = dict(zip(kinds, schemas, strict=True))
     paths: dict[str, dict[str, Any]] = {}
     for route in ROUTES:
@@ -52,9 +51,6 @@ def describe() -> dict[str, Any]:
 
 
 def _operation(route: Route, schema_of: dict[Any, Any]) -> dict[str, Any]:
-    def content(kind: Any) -> dict[str, Any]:
-        return {kind: {}} if isinstance(kind, str) else {JSON: {"schema": schema_of[kind]}}
-
     in_path = [
         {"name": name, "in": "path", "required": True, "schema": {"type": "string"}}
         for name in re.findall(r"{(\w+)}", route.request)
@@ -69,12 +65,23 @@ def _operation(route: Route, schema_of: dict[Any, Any]) -> dict[str, Any]:
         "summary": route.summary,
         "security": _SECURITY[route.access],
         "parameters": in_path + in_query,
-        **({"requestBody": {"required": True, "content": content(route.body)}} if route.body else {}),
+        **({"requestBody": {"required": True, "content": _content(route.body, schema_of)}} if route.body else {}),
         "responses": {
-            str(status): {"description": HTTPStatus(status).phrase, "content": content(responses[status])}
+            str(status): {"description": HTTPStatus(status).phrase, "content": _content(responses[status], schema_of)}
             for status in sorted(responses)
         },
     }
+
+
+def _content(kind: Any, schema_of: dict[Any, Any]) -> dict[str, Any]:
+    """Describe a body. ``kind`` is the type of its JSON, or else a media type."""
+    if not isinstance(kind, str):
+        return {JSON: {"schema": schema_of[kind]}}
+    if kind.startswith("text/"):
+        return {kind: {"schema": {"type": "string"}}}
+    # A client generator drops a response unless it knows one of its media types.
+    file = {"schema": {"type": "string", "format": "binary"}}
+    return {kind: file, "application/octet-stream": file}
 
 
 def _error_statuses(route: Route) -> set[int]:

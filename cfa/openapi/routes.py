@@ -87,29 +87,37 @@ ROUTES = (
     Route("GET /v1/locations", "List locations", Fleet),
     Route("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),
     Route("GET /v1/status", "Show probes, availability and delivery", Status),
-    Route("GET /v1/availability", "Show one kind of scope, such as `zone`", shapes.AvailabilityList, {"scope": str}),
+    Route(
+        "GET /v1/availability",
+        "Show availability by one kind of scope, such as `zone`",
+        shapes.AvailabilityList,
+        {"scope": str},
+    ),
     Route(
         "GET /v1/status-page",
         "Show a status page, or up to 100 services' public status",
         public_status.Summary,
-        {"page": str, "service": Names},
+        {"page": str, "service": Names, "configured": shapes.OnlyConfigured},
         errors=(404,),
     ),
     Route("GET /v1/status-pages", "List the status pages", PageList),
     Route(
         "GET /v1/status-pages/for-update",
-        "List the pages that would show an update",
+        "List the status pages that would show an update",
         UpdatePreview,
         {"incident": str, "to": list[str]},
         required="incident",
         errors=(404, 422),
     ),
     Route(
-        "GET /v1/status-pages/for-notice", "List the pages that would show a notice", PageList, {"service": list[str]}
+        "GET /v1/status-pages/for-notice",
+        "List the status pages that would show a notice",
+        PageList,
+        {"service": list[str]},
     ),
     Route(
         "GET /v1/status-pages/for-maintenance",
-        "List the pages that announce a window",
+        "List the status pages that announce a window",
         PageList,
         {"id": str},
         required="id",
@@ -172,7 +180,7 @@ ROUTES = (
     Route("DELETE /v1/session", "End the session", AnyObject, access="user"),
     Route(
         "POST /v1/acknowledge",
-        "Open a page's link",
+        "Open a page's acknowledgement link",
         LinkedPage,
         body=LinkRequest,
         access="anyone",
@@ -198,7 +206,11 @@ ROUTES = (
         errors=(502,),
     ),
     Route(
-        "GET /v1/report/this-week", "Compute the page of this week so far", "text/html", {"team": str}, errors=(502,)
+        "GET /v1/report/this-week",
+        "Compute this week's report so far, as HTML",
+        "text/html",
+        {"team": str},
+        errors=(502,),
     ),
     Route(
         "GET /v1/report/incidents",
@@ -218,7 +230,7 @@ ROUTES = (
     ),
     Route(
         "GET /v1/changes",
-        "Internal: a pair's new rows, as msgpack",
+        "Internal: the changes that a standby copies",
         "application/msgpack",
         {"after": int, "wait": float, "name": str},
         required="after",
@@ -227,7 +239,7 @@ ROUTES = (
     ),
     Route(
         "GET /ready",
-        "200 when a collector responds and every expected cell has a result, unless a check cannot run; else 503",
+        "Say whether the engine is ready",
         shapes.Ready,
         access="anyone",
         statuses=(200, 503),

@@ -1,6 +1,6 @@
 """The types of query parameters, and of the bodies that no reader needs a class for (pure)."""
 
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, defstruct
 
@@ -24,6 +24,7 @@ Limit = Annotated[int, Meta(ge=0, le=1_000)]
 Offset = Annotated[int, Meta(ge=0, le=10**9)]
 Names = Annotated[list[str], Meta(max_length=MAX_SERVICES)]
 Period = Annotated[str, Meta(examples=["2026-W47", "2026-11", "2026-Q4", "2026", "2026-11-16"])]
+OnlyConfigured = Annotated[Literal["true"], Meta(description="Respond with 404 unless every `service` is configured")]
 AnyObject = dict[str, Any]
 
 Error = _object("Error", "A code with a ``detail``, or a sentence alone.", error=str, detail=str, optional=("detail",))
