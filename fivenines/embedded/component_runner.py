@@ -65,6 +65,10 @@ class ComponentRunner(ABC):
         """Return this runner's own reasons to reject the change from ``old`` to ``new``."""
         return []
 
+    def further_sections(self, old: Config, new: Config) -> set[str]:  # noqa: ARG002 -- for subclasses
+        """Return the sections whose components must restart even if their own settings are the same."""
+        return set()
+
     def warnings(self, config: Config) -> list[str]:  # noqa: ARG002 -- for subclasses
         """Return this runner's own warnings about a configuration that is about to be applied. It may block."""
         return []

@@ -1,4 +1,4 @@
-"""Server and client of the Unix sockets through which ``fivenines config reload`` reaches running processes (shell).
+"""Server and client of the Unix sockets through which ``config reload`` and ``check`` reach running processes (shell).
 
 Each process has one socket in ``<state_dir>/reload``. A request and its response are one line of JSON each. Only the
 owner of the folder can connect.
@@ -17,17 +17,36 @@ from fivenines.embedded.local_socket import serving_socket
 
 logger = logging.getLogger("fivenines")
 RESPONSE_TIMEOUT_SECONDS = 180.0
+COMPARISON_TIMEOUT_SECONDS = 20.0
+_NO_FILE = ""
+"""No process uses this file. One of an older release, which cannot compare, therefore ignores the request."""
 
 
 class ReloadRequest(msgspec.Struct, frozen=True):
     """A request to reload the configuration.
 
     If ``apply`` is False, the process only validates the file. If ``file`` is set, a process that was started with a
-    different file ignores the request.
+    different file ignores the request. With ``compare_with``, nothing is reloaded, and a process that uses that file
+    answers with a :class:`Comparison`.
     """
 
     apply: bool = True
     file: str | None = None
+    compare_with: str | None = None
+
+
+class Comparison(msgspec.Struct, frozen=True):
+    """How the settings of one process differ from its file.
+
+    ``changed`` lists the keys, and ``problems`` the reasons why a reload cannot apply the file. If the process runs the
+    alarm engine, ``paging`` says for the digest of each destination in effect whether an outage can page it.
+    """
+
+    process: str
+    pid: int
+    changed: list[str]
+    problems: list[str]
+    paging: dict[str, bool] | None
 
 
 class ReloadOutcome(msgspec.Struct, frozen=True):
@@ -58,7 +77,7 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
 
 @contextlib.asynccontextmanager
 async def serve_reload_socket(
-    state_dir: Path, name: str, handle_request: Callable[[ReloadRequest], Awaitable[ReloadOutcome | None]]
+    state_dir: Path, name: str, handle_request: Callable[[ReloadRequest], Awaitable[ReloadOutcome | Comparison | None]]
 ) -> AsyncIterator[None]:
     """Serve reload requests for the duration of the block. If the socket cannot be created, only log a warning."""
 
@@ -86,17 +105,35 @@ def find_reload_sockets(state_dir: Path, pid: int | None) -> list[Path]:
 
 def send_reload_request(path: Path, request: ReloadRequest) -> ReloadOutcome | None:
     """Return the outcome, or None if the process is gone or uses another file; raise ``OSError`` on no response."""
+    response = _exchange(path, request, RESPONSE_TIMEOUT_SECONDS)
+    if response is None:
+        path.unlink(missing_ok=True)
+        return None
+    outcome: ReloadOutcome | None = msgspec.json.decode(response, type=ReloadOutcome | None)
+    return outcome
+
+
+def request_comparison(path: Path, file: Path) -> Comparison | None:
+    """Return the answer, or None if the process is gone or uses another file; raise ``OSError`` on no response."""
+    request = ReloadRequest(apply=False, file=_NO_FILE, compare_with=str(file.resolve()))
+    response = _exchange(path, request, COMPARISON_TIMEOUT_SECONDS)
+    if response is None:
+        return None
+    comparison: Comparison | None = msgspec.json.decode(response, type=Comparison | None)
+    return comparison
+
+
+def _exchange(path: Path, request: ReloadRequest, timeout_seconds: float) -> bytes | None:
+    """Send a request and return the response, or None if the process is gone."""
     with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(RESPONSE_TIMEOUT_SECONDS)
+        connection.settimeout(timeout_seconds)
         try:
             connection.connect(str(path.resolve()))
         except (ConnectionRefusedError, FileNotFoundError):
-            path.unlink(missing_ok=True)
             return None
         connection.sendall(msgspec.json.encode(request) + b"\n")
         with connection.makefile("rb") as stream:
             response = stream.readline()
     if not response:
         raise ConnectionError(f"{path.stem} ended before it answered; see its log")
-    outcome: ReloadOutcome | None = msgspec.json.decode(response, type=ReloadOutcome | None)
-    return outcome
+    return response

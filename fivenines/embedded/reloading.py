@@ -15,7 +15,7 @@ from collections.abc import AsyncIterator, Callable, Collection
 from functools import partial
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from collector.gateway.folder import CachedRegistry
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
@@ -33,8 +33,9 @@ from fivenines.embedded.component_runner import ComponentRunner, ReloadRejected,
 from fivenines.embedded.component_specs import COLLECTOR_KEYS
 from fivenines.embedded.config_files import find_problems, place_of, without_place
 from fivenines.embedded.hangup import install_sighup_handler
-from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
+from fivenines.embedded.reload_socket import Comparison, ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.troubles import TroubleKind
 
 if TYPE_CHECKING:
@@ -52,6 +53,14 @@ _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
 
 class _StillChanging(Exception):
     """A file was written while an automatic reload read it."""
+
+
+class _Change(NamedTuple):
+    """The changed keys that matter to a process, the sections to apply, and the reasons why a reload cannot."""
+
+    keys: list[str]
+    sections: set[str]
+    problems: list[str]
 
 
 def file_to_reload(path: Path | None) -> Path:
@@ -106,7 +115,9 @@ class Reloader:
         runner.report(successful=True)
         tasks: set[asyncio.Task[ReloadOutcome | None]] = set()
 
-        async def handle_request(request: ReloadRequest) -> ReloadOutcome | None:
+        async def handle_request(request: ReloadRequest) -> ReloadOutcome | Comparison | None:
+            if request.compare_with is not None:
+                return await self._handle_comparison(runner, request.compare_with)
             task = group.create_task(self._handle_request(runner, request))
             tasks.add(task)
             task.add_done_callback(tasks.discard)
@@ -136,6 +147,31 @@ class Reloader:
         if request.apply or outcome.problems:
             self._publish(runner, outcome)
         return outcome
+
+    async def _handle_comparison(self, runner: ComponentRunner, file: str) -> Comparison | None:
+        if file != str(self._path.resolve()):
+            return None
+        async with self._lock:  # a reload that is under way may be applying this very file
+            return await asyncio.to_thread(self._compare_with_file, runner)
+
+    def _compare_with_file(self, runner: ComponentRunner) -> Comparison:
+        """Say what a reload would change. Unlike a reload's validation, this runs no check's code and opens no ticket."""
+        old = runner.resolve(self.config)
+        paging = None
+        if any(component.kind == "cfa" for component in runner.components(old)):
+            from fivenines.config.reach import paging_by_digest  # noqa: PLC0415 -- it imports parts of the engine
+
+            paging = paging_by_digest(old.cfa)
+        try:
+            new_config = self._load_file()
+            if new_config.joined_locations != self.config.joined_locations:  # these are applied without a reload
+                new_config = new_config.with_joined_locations(self.config.joined_locations)
+            keys, _, problems = self._find_change(runner, new_config, old, runner.resolve(new_config))
+            keys = edited_keys(self.config, new_config, keys) or keys
+        except Exception as error:  # noqa: BLE001 -- a reload would be rejected for any error too
+            keys = []
+            problems = _error_message(error).splitlines()
+        return Comparison(runner.name, os.getpid(), keys, [without_secrets(each) for each in problems], paging)
 
     async def _reload_changed_file(self, runner: ComponentRunner, auto: "AutoReload") -> None:
         def load_settled() -> Config:
@@ -246,6 +282,18 @@ class Reloader:
         """Return the new configuration (by default the file's), the relevant changed keys, and the changed sections."""
         new_config = (load or self._load_file)()
         old, new = runner.resolve(self.config), runner.resolve(new_config)
+        keys, sections, problems = self._find_change(runner, new_config, old, new)
+        if problems:
+            raise ReloadRejected("\n".join(problems))
+        known = set(map(without_place, self.known_problems))
+        found = (*find_problems(new_config, sections, permissions=False), *_storage_problems(sections))
+        if problems := [problem for problem in found if without_place(problem) not in known]:
+            raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
+        preflight.check_new_ports(runner.components(old), runner.components(new))
+        return new_config, keys, sections
+
+    def _find_change(self, runner: ComponentRunner, new_config: Config, old: Config, new: Config) -> _Change:
+        """Compare the configuration in effect with ``new_config``. ``old`` and ``new`` are their resolved forms."""
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
@@ -257,8 +305,6 @@ class Reloader:
         ]
         problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
         problems += runner.problems(old, new)
-        if problems:
-            raise ReloadRejected("\n".join(problems))
         resolved_keys = changed_keys(old.model_dump(exclude={"services"}), new.model_dump(exclude={"services"}))
         sections = {key.partition(".")[0] for key in (*keys, *resolved_keys)} & own_sections
         if "gateway" in own_sections and (collector_keys := keys_under(resolved_keys, COLLECTOR_KEYS)):
@@ -269,13 +315,11 @@ class Reloader:
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
-        known = set(map(without_place, self.known_problems))
-        found = (*find_problems(new_config, sections, permissions=False), *_storage_problems(sections))
-        if problems := [problem for problem in found if without_place(problem) not in known]:
-            raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
-        preflight.check_new_ports(runner.components(old), runner.components(new))
+        sections |= runner.further_sections(old, new)
         reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
-        return new_config, keys if sections or reassigned else keys_under(keys, runner.followed), sections
+        if not (sections or reassigned or problems):
+            keys = keys_under(keys, runner.followed)
+        return _Change(keys, sections, problems)
 
 
 def _storage_problems(sections: set[str]) -> list[str]:

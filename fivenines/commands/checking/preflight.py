@@ -5,20 +5,25 @@ token, and sends a test page to each destination.
 """
 
 import asyncio
+from collections.abc import Iterator
 from typing import Any
 
 import msgspec
 
+from cfa.config import CfaConfig
+from cfa.config.destinations import destinations_by_name
 from fivenines.commands.checking import check_results
 from fivenines.commands.checking.check_api_keys import ApiKeyResult, check_api_keys
 from fivenines.commands.checking.check_client_hosts import check_client_hosts
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
-from fivenines.commands.checking.check_results import FAILS, OK
+from fivenines.commands.checking.check_results import FAILS, OK, WARNING
 from fivenines.commands.checking.check_table import TableCheckResult, check_tables
 from fivenines.commands.checking.probe_once import run_configured_checks
+from fivenines.commands.checking.running_settings import RunningSettings
 from fivenines.commands.checking.send_test_page import PageDeliveryResult, send_test_pages
 from fivenines.config import Config
+from fivenines.config.reach import is_meant_for_pages, paged_destinations
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
@@ -48,15 +53,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 (_status_label(job.error), job.name, job.schedule, job.error or f"ping with: {job.command}")
                 for job in self.jobs
             ),
-            *(
-                (
-                    _status_label(result.error),
-                    self.destination_titles.get(result.destination, result.destination),
-                    "a test page",
-                    result.error or f"accepted, {result.seconds * 1000:.0f} ms",
-                )
-                for result in self.pages
-            ),
+            *(self._page_row(result) for result in self.pages),
             *(
                 (
                     _status_label(result.error),
@@ -67,6 +64,15 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 for result in self.api_keys
             ),
         ]
+
+    def _page_row(self, result: PageDeliveryResult) -> tuple[str, ...]:
+        title = self.destination_titles.get(result.destination, result.destination)
+        if result.error:
+            return FAILS, title, "a test page", result.error
+        if result.doubt:
+            return WARNING, title, "a test page", f"accepted, but {result.doubt}"
+        note = "" if result.is_paged else "; it is set up to get no real pages"
+        return OK, title, "a test page", f"accepted, {result.seconds * 1000:.0f} ms{note}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the results as a JSON object for ``--json``."""
@@ -86,7 +92,13 @@ class PreflightResults(msgspec.Struct, frozen=True):
             ],
             "jobs": [job._asdict() | {"ok": job.error is None} for job in self.jobs],
             "destinations": [
-                {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.pages
+                {
+                    "name": result.destination,
+                    "ok": result.error is None and result.doubt is None,
+                    "accepted": result.error is None,
+                    "error": result.error or result.doubt,
+                }
+                for result in self.pages
             ],
             "api_keys": [
                 {"name": result.destination, "ok": result.error is None, "error": result.error}
@@ -95,7 +107,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
         }
 
 
-async def run_preflight(config: Config, by: str) -> PreflightResults:
+async def run_preflight(config: Config, by: str, running: RunningSettings) -> PreflightResults:
     """Run all tests, sending the test pages in the name of the operator ``by``.
 
     Raise RuntimeError if a destination needs a Python package that is not installed.
@@ -108,9 +120,24 @@ async def run_preflight(config: Config, by: str) -> PreflightResults:
     )
     counters += await check_client_hosts(config)
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
+    pages = list(_with_routing(pages, config.cfa, running))
     return PreflightResults(
         checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations), api_keys
     )
+
+
+def _with_routing(
+    pages: list[PageDeliveryResult], cfa: CfaConfig, running: RunningSettings
+) -> Iterator[PageDeliveryResult]:
+    """Add to each result whether a real page would get there too. The test page was sent directly, by no route."""
+    destinations = destinations_by_name(cfa.destinations)
+    paged = paged_destinations(cfa)
+    for page in pages:
+        is_paged = page.destination in paged
+        doubt = running.doubt_about(destinations[page.destination], should_be_paged=is_paged)
+        if not is_paged and is_meant_for_pages(page.destination, cfa):
+            doubt = "no outage can page it"  # a reload would not help
+        yield msgspec.structs.replace(page, doubt=doubt, is_paged=is_paged)
 
 
 def _status_label(error: str | None) -> str:

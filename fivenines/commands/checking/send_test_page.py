@@ -22,11 +22,16 @@ from cfa.incidents.lifecycle import close_incident
 
 
 class PageDeliveryResult(msgspec.Struct, frozen=True):
-    """The result of the test page at one destination; ``error`` is None if it was accepted."""
+    """The result of the test page at one destination; ``error`` is None if it was accepted.
+
+    ``doubt`` says why a real page may not arrive all the same. ``is_paged`` is False if the file sends it no pages.
+    """
 
     destination: str
     seconds: float
     error: str | None = None
+    doubt: str | None = None
+    is_paged: bool = True
 
 
 async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult]:

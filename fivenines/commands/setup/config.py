@@ -1,6 +1,7 @@
 """The commands ``fivenines config check|schema``: validate the configuration file or print its JSON Schema (shell)."""
 
 import asyncio
+import shlex
 from pathlib import Path
 from typing import Annotated
 
@@ -9,12 +10,15 @@ import typer
 from cfa.delivery.destinations.by_apprise import MissingPackage
 from fivenines.commands.checking.check_results import FAILS, SETUP
 from fivenines.commands.checking.preflight import PreflightResults, run_preflight
+from fivenines.commands.checking.running_settings import RunningSettings, compare_with_running
+from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.shared.options_operators import operator_name
 from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config, ConfigError, default_file, json_schema, load
 from fivenines.config.origin import EVERYTHING, Purpose
+from fivenines.config.reach import unreachable_destinations
 from fivenines.config.unseen_acknowledgements import unseen_acknowledgements
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
@@ -49,12 +53,17 @@ FilesOption = Annotated[
 
 @app.command()
 def check(
-    config: ConfigOption = None, asks: AskOption = False, files_of: FilesOption = None, as_json: JsonOption = False
+    config: ConfigOption = None,
+    asks: AskOption = False,
+    files_of: FilesOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
 ) -> None:
     """Validate the configuration file, and the secrets and certificates it names.
 
     Each problem is printed on one line, with file, line, key and valid values. Exit status 2 if there is a problem.
-    Settings, silences and maintenance windows that fit no service are warnings.
+    Settings, silences and maintenance windows that fit no service are warnings. So are a team or destination that no
+    outage can page, and settings that the fivenines running on this machine has not applied.
 
     With --ask, exit status 1 if a check, endpoint or counter fails, or a destination does not accept the test page.
 
@@ -66,22 +75,27 @@ def check(
     path = config or default_file()
     if not config and all(candidate.exists() for candidate in DEFAULT_FILES):
         typer.echo(f"{DEFAULT_FILES[1]} is not read, because {DEFAULT_FILES[0]} is there too.", err=True)
-    loaded, problems = _validate(path, sections, asks=asks) if path else (Config(), demo_problem(Config()) or "")
+    loaded, problems = (
+        _validate(path, sections, state_dir, asks=asks) if path else (Config(), demo_problem(Config()) or "")
+    )
     origin = (loaded or Config()).origin
     warnings = [*origin.warnings, *origin.unset, *(change_warnings(loaded) if loaded else ())]
     if loaded:
         warnings += unseen_acknowledgements(origin.tree, loaded.cfa)
+        warnings += unreachable_destinations(origin.tree, loaded.cfa)
     if loaded and (files_of or _is_wired_by_hand(loaded)):
         warnings += missing_tokens(loaded, sections)
+    running = compare_with_running(path, loaded.state_dir) if path and loaded else RunningSettings()
+    warnings += running.warnings(_reload_command(config, state_dir))
     print_warnings(warnings)
     if problems:
         may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks
         typer.echo(problems + (REMOTE_FILES_HINT if may_be_elsewhere else ""), err=True)
     with spinner("testing checks, servers and destinations"):
-        results = asyncio.run(_run_preflight(loaded)) if asks and loaded else PreflightResults()
+        results = asyncio.run(_run_preflight(loaded, running)) if asks and loaded else PreflightResults()
     if as_json:
         files = {"file": str(path) if path else None, "included": origin.included}
-        findings = {"problems": problems.splitlines(), "warnings": warnings}
+        findings = {"problems": problems.splitlines(), "warnings": warnings, "running": running.as_json()}
         print_json({"valid": not problems, **files, **findings, **results.as_json()})
     elif loaded:
         if not problems:
@@ -98,6 +112,15 @@ def check(
         raise typer.Exit(USAGE)
 
 
+def _reload_command(file: Path | None, state_dir: Path | None) -> str:
+    words = ["fivenines", "config", "reload"]
+    if file:
+        words += ["--config", str(file)]
+    if state_dir:
+        words += ["--state-dir", str(state_dir)]
+    return shlex.join(words)
+
+
 def _is_wired_by_hand(config: Config) -> bool:
     """Return whether the file says where components find each other, which ``up`` does not need."""
     return (
@@ -107,10 +130,10 @@ def _is_wired_by_hand(config: Config) -> bool:
     )
 
 
-def _validate(path: Path, files_of: list[str], *, asks: bool) -> tuple[Config | None, str]:
+def _validate(path: Path, files_of: list[str], state_dir: Path | None, *, asks: bool) -> tuple[Config | None, str]:
     """Return the configuration, or None if it does not load, and its problems as text."""
     try:
-        config = load(path, EVERYTHING if asks else Purpose(needs=files_of))
+        config = load(path, EVERYTHING if asks else Purpose(needs=files_of)).with_state_dir(state_dir)
     except ConfigError as error:
         return None, str(error)
     problems = [*find_problems(config, files_of), *reused_name_problems(config)]
@@ -119,9 +142,9 @@ def _validate(path: Path, files_of: list[str], *, asks: bool) -> tuple[Config | 
     return config, format_error_list(problems)
 
 
-async def _run_preflight(config: Config) -> PreflightResults:
+async def _run_preflight(config: Config, running: RunningSettings) -> PreflightResults:
     try:
-        return await run_preflight(config, operator_name(None))
+        return await run_preflight(config, operator_name(None), running)
     except (MissingPackage, OSError, ValueError) as error:
         fail(f"fivenines config check: {error}")
 

@@ -18,6 +18,7 @@ from dashboards.console.visitors import check_origin
 from fivenines.config import Config
 from fivenines.practice.demo.buttons import GRAFANA_COMMAND, Drill, shop_drills, store_drills
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
+from fivenines.practice.demo.real_services import has_real_service
 from fivenines.practice.demo.sent_messages import sent_since
 from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
 from fivenines_core.io.access import READ_METHODS
@@ -116,12 +117,11 @@ class DrillPanel(Extension):
 
 
 async def run(config: Config) -> None:
-    """Serve the demo's console. It is the ordinary one if the canaries probe anything of the user's own."""
+    """Serve the demo's console. It is the ordinary one if anything of the user's own is monitored."""
     registry = CollectorRegistry()
     registry.register(PROCESS)
-    is_practice = all(endpoint.host.endswith(f".{config.cluster.domain}") for endpoint in config.canary.endpoints)
-    is_practice &= all(check.service == SERVICE for check in config.canary.checks)
-    await app.run(config.console, None, registry, partial(DrillPanel, config) if is_practice else Extension)
+    extension = Extension if has_real_service(config) else partial(DrillPanel, config)
+    await app.run(config.console, None, registry, extension)
 
 
 def _is_flapping(incident: Incident) -> bool:

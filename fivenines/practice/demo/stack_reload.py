@@ -16,6 +16,7 @@ from fivenines.embedded.reload_socket import ReloadRequest, find_reload_sockets,
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save
 from fivenines.practice.demo.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
+from fivenines.practice.demo.real_services import has_real_service
 from fivenines.practice.demo.stack import READY_TIMEOUT_SECONDS, Progress, Stack, running_regions, with_default_hooks
 from fivenines.practice.demo.supervisor import READY_POLL_SECONDS, http_status
 from fivenines.practice.demo.wiring import resolve, stack_components
@@ -50,6 +51,10 @@ class _SupervisedComponents(ComponentRunner):
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         return stack_components(config, self._stack.topology)
+
+    def further_sections(self, old: Config, new: Config) -> set[str]:
+        # The console decides at its start whether a local browser may act without a token.
+        return {"console"} if has_real_service(old) != has_real_service(new) else set()
 
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)
