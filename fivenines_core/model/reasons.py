@@ -68,7 +68,10 @@ NETWORK_REASONS = {
         _UNREACHABLE, "certificate not trusted", "make the server send its full certificate chain", "ca_file"
     ),
     "certificate_wrong_host": Reason(
-        _UNREACHABLE, "certificate is for another name", "check which certificate it presents", "the host name"
+        _UNREACHABLE,
+        "certificate is for another name",
+        "check which certificate it presents",
+        "the host name or server_name",
     ),
     "certificate_other": Reason(_UNREACHABLE, "invalid certificate", "check the certificate", has_detail=True),
     "tls_error": Reason(

@@ -27,6 +27,7 @@ class CheckResult(msgspec.Struct, frozen=True):
 
     ``trace`` holds the timings and the response, and ``verdict`` the reason for a failure. ``address`` is set if the
     check has addresses to choose from. ``setup_problem`` says why the check was not run at all.
+    ``fails_only_over_ipv6`` is True if this address is IPv6, and the same name has passed over IPv4 alone.
     """
 
     check: Kind
@@ -35,6 +36,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     address: str | None = None
     setup_problem: str = ""
     written: Written = Written()
+    fails_only_over_ipv6: bool = False
 
     @property
     def label(self) -> str:
@@ -72,7 +74,10 @@ class CheckResult(msgspec.Struct, frozen=True):
         """A suggested fix for a failure or a warning. It may quote the response's Location header."""
         if not self.finding.reason:
             return self.setup_problem or None
-        return without_secrets(one_line(suggest_remedy(self.finding.reason, self.trace, self.written)), anywhere=True)
+        remedy = suggest_remedy(self.finding.reason, self.trace, self.written)
+        if self.fails_only_over_ipv6:
+            remedy += " It works over IPv4; to watch only that, set ip: 4."
+        return without_secrets(one_line(remedy), anywhere=True)
 
     @property
     def problem(self) -> str:

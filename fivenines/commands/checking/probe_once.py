@@ -49,7 +49,19 @@ async def run_checks(checks: Iterable[Kind], canary: CanaryConfig) -> list[Check
     prepared = [(check, setup_problem(check)) for check in checks]  # up front: loading blocks, and would delay probes
     slots = asyncio.Semaphore(MAX_CONCURRENT_PROBES)
     by_check = await asyncio.gather(*(_run_check(check, problem, canary, slots) for check, problem in prepared))
-    return [result for results in by_check for result in results]
+    return [result for results in by_check for result in _marking_ipv6_failures(results)]
+
+
+def _marking_ipv6_failures(results: list[CheckResult]) -> list[CheckResult]:
+    """Mark the failures among one check's results, if ``ip: 4`` would leave exactly the addresses that passed."""
+    passed = [result for result in results if result.passed]
+    over_ipv4 = [result for result in results if result.address and not result.address.startswith("[")]
+    if not passed or passed != over_ipv4:
+        return results
+    check = results[0].check
+    if isinstance(check, AddressedCheck) and check.addresses:  # ``ip`` chooses only among those of a name
+        return results
+    return [msgspec.structs.replace(result, fails_only_over_ipv6=not result.passed) for result in results]
 
 
 async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asyncio.Semaphore) -> list[CheckResult]:

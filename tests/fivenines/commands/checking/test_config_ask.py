@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 import yaml
@@ -163,3 +164,13 @@ def test_destinations_deliver_with_secrets_from_variables(tmp_path, monkeypatch)
     assert done.exit_code == 0, done.output
     assert slack.posts
     assert {body["routing_key"] for _, body in pagerduty.posts} == {"R0UT1NG"}
+
+
+@pytest.mark.parametrize("status", [200, 500])
+def test_the_remedy_names_ip_if_only_ipv6_fails(tmp_path: Path, monkeypatch, status: int) -> None:
+    monkeypatch.setattr("canary.client.resolver.Resolver.addresses", AsyncMock(return_value=("127.0.0.1", "::1")))
+    with site() as shop:
+        shop.status = status
+        path = written(tmp_path, [{"kind": "http", "name": "shop", "url": f"http://shop.example:{shop.port}/"}], [])
+        done = RUN.invoke(app, ["config", "check", "--ask", "--config", path])
+    assert done.output.count("set ip: 4") == (status == 200)
