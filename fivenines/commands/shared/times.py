@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta, tzinfo
 
 import typer
 
-from fivenines.commands.shared.options import fail
-from fivenines.config.durations import parse_duration
+from fivenines.commands.shared.output import fail
+from fivenines_core.io.quantities import parse_duration
 
 DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
