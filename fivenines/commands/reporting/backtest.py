@@ -10,9 +10,9 @@ import contextlib
 import sys
 import time
 from collections.abc import AsyncIterator, Sequence
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Any
+from zoneinfo import ZoneInfo
 
 import aiohttp
 import msgspec
@@ -26,6 +26,7 @@ from cfa.incidents.incident import Incident
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.reporting.backtest_policy import apply_policy
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import Time, time_option
 from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
@@ -35,14 +36,15 @@ from fivenines.commands.shared.options import (
     load_effective_config,
     print_json,
 )
-from fivenines.commands.shared.times import parse_time
+from fivenines.commands.shared.times import format_time, read_past_range
 from fivenines.config import Config
-from fivenines.config.durations import parse_duration
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.text_file import read_text_file
 
 PROGRESS_SECONDS = 2.0
+DEFAULT_FROM = Time("--from", "6h ago")
+DEFAULT_TO = Time("--to", "now")
 
 
 def backtest(
@@ -54,9 +56,17 @@ def backtest(
         ),
     ] = None,
     from_: Annotated[
-        str, typer.Option("--from", help="Start: a UTC time like 2026-11-24T12:00:00Z, or how long ago, like 6h.")
-    ] = "6h",
-    to: Annotated[str, typer.Option("--to", help="End, in the same form as --from.")] = "0s",
+        Time,
+        time_option(
+            "--from",
+            "The start: how long ago, such as 6h, or a time such as 'yesterday 14:00' in time_zone. A date without a zone is UTC.",
+            dates_are_utc=True,
+            may_be_age=True,
+        ),
+    ] = DEFAULT_FROM,
+    to: Annotated[
+        Time, time_option("--to", "The end, written like --from.", dates_are_utc=True, may_be_age=True)
+    ] = DEFAULT_TO,
     offline: Annotated[
         bool,
         typer.Option(
@@ -75,10 +85,8 @@ def backtest(
     Example: fivenines backtest --policy new.yaml --from 2026-11-24T06:00:00Z --to 2026-11-24T12:00:00Z
     """
     settings = load_effective_config(config)
-    now = time.time()
-    since, until = _parse_time_or_age(from_, now), _parse_time_or_age(to, now)
-    if since >= until:
-        fail("fivenines backtest: --from must be before --to")
+    zone = ZoneInfo(settings.cfa.time_zone)
+    since, until = read_past_range(from_, to, zone)
     backtests = [Backtest("current", settings.cfa, since=since, until=until)]
     if policy is not None:
         backtests.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
@@ -88,18 +96,9 @@ def backtest(
     results = [run.result(recorded) for run in backtests]
     if not results[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
-    _print_findings(results, since, until, original_ratio, as_json=as_json)
+    _print_findings(results, since, until, original_ratio, zone, as_json=as_json)
     if results[-1].missed or results[-1].false_pages:
         raise typer.Exit(FINDING)
-
-
-def _parse_time_or_age(text: str, now: float) -> float:
-    with contextlib.suppress(ValueError):
-        return now if text == "now" else now - parse_duration(text.removesuffix(" ago"))
-    try:
-        return parse_time(text)
-    except ValueError:
-        fail(f"fivenines backtest: {text!r} is neither a time like 2026-11-24T12:00:00Z nor a duration like 6h")
 
 
 def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
@@ -126,6 +125,7 @@ async def _replay(
 
     originals = total = 0
     last_progress_at = time.monotonic()
+    zone = ZoneInfo(settings.cfa.time_zone)
     sequencer = EntrySequencer()
     async with _open_sources(settings, offline=offline) as sources:
         async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
@@ -136,7 +136,7 @@ async def _replay(
             if time.monotonic() - last_progress_at > PROGRESS_SECONDS:
                 last_progress_at = time.monotonic()
                 done = (entry.received_at - since + WARM_SECONDS) / (until - since + WARM_SECONDS)
-                typer.echo(f"  {done:.0%}, {total:,} entries, {_format_time(entry.received_at)}", err=True)
+                typer.echo(f"  {done:.0%}, {total:,} entries, {format_time(entry.received_at, zone)}", err=True)
     return originals / total if total else 0.0
 
 
@@ -171,7 +171,13 @@ async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[lis
 
 
 def _print_findings(
-    results: Sequence[BacktestResult], since: float, until: float, original_ratio: float, *, as_json: bool
+    results: Sequence[BacktestResult],
+    since: float,
+    until: float,
+    original_ratio: float,
+    zone: ZoneInfo,
+    *,
+    as_json: bool,
 ) -> None:
     if as_json:
         policies = [
@@ -181,7 +187,7 @@ def _print_findings(
         return
     out = sys.stdout.write
     out(
-        f"{_format_time(since)} – {_format_time(until)}: {results[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
+        f"{format_time(since, zone)} – {format_time(until, zone)}: {results[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
     )
     out("" if original_ratio == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
@@ -199,7 +205,7 @@ def _print_findings(
             f"{result.policy}: {len(result.pages)} pages, {len(result.missed)} missed, {len(result.false_pages)} false\n"
         )
         for page in result.pages:
-            out(f"  {_format_page(page, is_false=page in result.false_pages)}\n")
+            out(f"  {_format_page(page, zone, is_false=page in result.false_pages)}\n")
 
 
 def _format_verdict(row: Any) -> str:
@@ -216,10 +222,6 @@ def _format_delay(value: float | None) -> str:
     return "no page" if value is None else f"{value:.1f} s"
 
 
-def _format_page(page: BacktestPage, *, is_false: bool) -> str:
+def _format_page(page: BacktestPage, zone: ZoneInfo, *, is_false: bool) -> str:
     scope = " ".join(f"{key}={value}" for key, value in page.scope.items())
-    return f"{_format_time(page.at)}  {scope} ({page.side}){'  FALSE: no recorded incident' if is_false else ''}"
-
-
-def _format_time(at: float) -> str:
-    return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return f"{format_time(page.at, zone)}  {scope} ({page.side}){'  FALSE: no recorded incident' if is_false else ''}"

@@ -11,15 +11,16 @@ canary host that failed its own health checks, and are not used.
 import asyncio
 import json
 import time
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Any
+from zoneinfo import ZoneInfo
 
 import typer
 
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import escape_for_terminal, format_percent
-from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters
+from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
+from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters, suggest_names
 from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
@@ -31,19 +32,21 @@ from fivenines.commands.shared.options import (
 )
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
 from fivenines.commands.shared.progress import spinner
-from fivenines.commands.shared.times import format_time_range, parse_duration_option, parse_time_option
+from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
 from fivenines.config import Config
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 ledger = typer.Typer(
     help="Verify, query and adjust the recorded request counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
     no_args_is_help=True,
 )
 
+DEFAULT_DAYS = Duration("--days", "30d")
 DataDirOption = Annotated[
     list[Path] | None,
     typer.Option(
         "--data-dir",
+        metavar="FOLDER",
         help="A collector's data directory. Repeat it for every collector to detect missing batches. Default: from the configuration.",
     ),
 ]
@@ -51,6 +54,7 @@ HistoryOption = Annotated[
     list[str] | None,
     typer.Option(
         "--history",
+        metavar="PLACE",
         help="Location of the long-term history: s3://BUCKET/PREFIX, file:///PATH or a path. Default: each collector's own.",
     ),
 ]
@@ -134,8 +138,9 @@ def repair(
 
 @ledger.command("exclude")
 def exclude(
-    start: Annotated[str | None, typer.Option("--start", help="A UTC time like 2026-11-24T12:00:00Z; rounded down to five minutes.")] = None,
-    end: Annotated[str | None, typer.Option("--end", help="The end time; rounded up to five minutes.")] = None,
+    start: Annotated[Time | None, time_option("--start", "The start, such as 'yesterday 14:00' in time_zone, or 2026-11-24T12:00:00Z. A date without a zone is UTC.", dates_are_utc=True)] = None,
+    end: Annotated[Time | None, time_option("--end", "The end, written like --start.", dates_are_utc=True)] = None,
+    service: Annotated[str | None, typer.Option("--service", help="Only this service: its checks and its requests.")] = None,
     zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
     endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
     host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
@@ -152,7 +157,7 @@ def exclude(
 ) -> None:  # fmt: skip
     """Exclude a time span from all availability numbers. The data is kept, and every exclusion is recorded.
 
-    Example: fivenines ledger exclude --start 2026-11-24T12:00:00Z --end 2026-11-24T13:00:00Z --zone az1 --reason "power works"
+    Example: fivenines ledger exclude --service shop --start "yesterday 14:00" --end 14:30 --reason "upgrade"
     """
     settings = load_effective_config(config)
     if list_:
@@ -161,33 +166,49 @@ def exclude(
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
     request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
-    options = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
+    options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
     filters = {name: value for name, value in options.items() if value is not None}
     if undo is not None and not (start or end or filters):
-        request["undoes"], description = undo, f"undoes {undo}"
+        exclusion_id = _submit_exclusion(settings, request | {"undoes": undo})
+        answer = f"exclusion {exclusion_id}: undoes {undo}; that time counts again"
     elif start and end and undo is None:
-        start_at, end_at = parse_time_option("--start", start), parse_time_option("--end", end)
-        request |= {"start": start_at, "end": end_at, "where": filters}
-        description = format_time_range(interval_of(start_at), interval_of(end_at - 1e-6) + INTERVAL_SECONDS)
-        try:
-            client = LedgerClient.from_config(settings)
-            check_exclusion_filters({} if anyway else filters, start_at, end_at, client, settings.collector.data_dir)
-        except OSError as error:
-            fail(f"fivenines ledger exclude: {error}")
+        time_zone = ZoneInfo(settings.cfa.time_zone)
+        start_at, end_at = read_past_range(start, end, time_zone)
+        if not anyway:
+            _check_filters(settings, filters, start_at, end_at)
+        exclusion_id = _submit_exclusion(settings, request | {"start": start_at, "end": end_at, "where": filters})
+        answer = (
+            f"exclusion {exclusion_id}: {format_time_range(start_at, end_at, time_zone)}\n"
+            "Downtime in exactly that span no longer counts. Counts of requests are left out in whole five minutes.\n"
+            f"To take it back: fivenines ledger exclude --undo {exclusion_id} --reason mistake"
+        )
     else:
         fail("fivenines ledger exclude: give either --start and --end, or --undo NUMBER, or --list")
-    exclusion_id = _submit_exclusion(settings, request)
     if as_json:
         print_json({"id": exclusion_id})
     else:
-        effect = "the intervals it touches get a new version within seconds"
-        typer.echo(f"exclusion {exclusion_id}: {description}; {effect}")
+        typer.echo(answer)
+
+
+def _check_filters(settings: Config, filters: dict[str, str], start: float, end: float) -> None:
+    """Exit with status 2 if a filter names a service that is not configured, or anything else that was never counted."""
+    counted = dict(filters)
+    service = counted.pop("service", None)
+    services = settings.cfa.inventory.services
+    if service is not None and service not in services:
+        fail(f"No service is called {service!r}. {suggest_names(service, services)} For a former one, add --anyway.")
+    try:
+        check_exclusion_filters(counted, start, end, LedgerClient.from_config(settings), settings.collector.data_dir)
+    except OSError as error:
+        fail(f"fivenines ledger exclude: {error}")
 
 
 @ledger.command("availability")
 def availability(
     table: Annotated[str | None, typer.Option("--table", help="Only this table. Default: all.")] = None,
-    days: Annotated[str, typer.Option("--days", help="Number of days back from now, or a duration like 1w.")] = "30",
+    days: Annotated[
+        Duration, duration_option("--days", "Number of days back from now, or a duration like 1w.", unit="d")
+    ] = DEFAULT_DAYS,
     version: Annotated[
         int | None,
         typer.Option("--version", help="Use this version of each five-minute interval. Default: the latest."),
@@ -204,7 +225,7 @@ def availability(
     Example: fivenines ledger availability --table orders --days 30
     """
     settings = load_effective_config(config)
-    now, lookback = time.time(), parse_duration_option("--days", days, "d")
+    now, lookback = time.time(), days.seconds()
     if not INTERVAL_SECONDS <= lookback <= 400 * 86400:
         fail("--days: give between 5 minutes and 400 days")
     params = {"start": f"{now - lookback:.0f}", "end": f"{now:.0f}"}
@@ -254,25 +275,22 @@ def _list_exclusions(settings: Config, as_json: bool) -> None:
     if as_json:
         print_json(exclusions)
         return
+    zone = ZoneInfo(settings.cfa.time_zone)
     for exclusion in exclusions:
         description = (
             f"undoes {exclusion['undoes']}"
             if exclusion["undoes"]
-            else f"{_format_time(exclusion['start'])} – {_format_time(exclusion['end'])}"
+            else f"{format_time(exclusion['start'], zone)} – {format_time(exclusion['end'], zone)}"
         )
         filters = " ".join(f"{name}={value}" for name, value in exclusion["where"].items()) or "everything"
         state = "" if exclusion["in_force"] or exclusion["undoes"] else " (undone)"
         typer.echo(
             escape_for_terminal(
-                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {_format_time(exclusion['made_at'])})"
+                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {format_time(exclusion['made_at'], zone)})"
             )
         )
     if not exclusions:
         typer.echo("No exclusions.")
-
-
-def _format_time(at: float) -> str:
-    return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _open_history_store(settings: Config, address: str) -> Any:

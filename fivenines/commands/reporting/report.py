@@ -1,6 +1,7 @@
 """The command ``fivenines report``: write, and optionally send, the availability report of a period (shell)."""
 
 import asyncio
+import re
 import tempfile
 import time
 from pathlib import Path
@@ -14,6 +15,7 @@ from cfa.reports.model.period import EXAMPLES, SEALED_SECONDS, Period, Unit
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
@@ -33,8 +35,7 @@ MonthOption = Annotated[str | None, typer.Option("--month", help="A calendar mon
 QuarterOption = Annotated[str | None, typer.Option("--quarter", help="A calendar quarter such as 2026-Q4.")]
 YearOption = Annotated[str | None, typer.Option("--year", help="A calendar year such as 2026.")]
 ServicesOption = Annotated[
-    list[str] | None,
-    typer.Option("--service", help="Limit the report to a service, or to a part such as api/acme. May be repeated."),
+    list[str] | None, names_option("--service", "Limit the report to these services, or to parts such as api/acme.")
 ]
 PublicOption = Annotated[
     bool,
@@ -56,8 +57,7 @@ def report(
     public: PublicOption = False,
     choice: ChoiceOption = None,
     formats: Annotated[
-        list[str] | None,
-        typer.Option("--format", help="One or more of html,pdf,xlsx,csv,json,parquet. Default: html,csv."),
+        list[str] | None, names_option("--format", "One or more of html,pdf,xlsx,csv,json,parquet. Default: html,csv.")
     ] = None,
     out: Annotated[
         Path | None,
@@ -83,7 +83,7 @@ def report(
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
     settings = load_effective_config(config)
-    format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
+    format_names = " ".join(formats or ["html", "csv"]).lower().split()
     is_on_demand = bool(services) or public
     if is_on_demand and (send or choice is not None):
         fail("fivenines report: --report and --send are for configured reports; leave out --service and --public")
@@ -141,10 +141,28 @@ def _parse_period(options: dict[Unit, str | None], zone: str) -> Period | None:
     if len(given) > 1:
         raise ValueError("give either " + " or ".join(f"--{unit}" for unit in given))
     unit, text = given.popitem()
+    if unit == "week":
+        return _parse_week(text, zone)
     period = Period.parse(text, zone)
-    if unit not in ("week", period.unit):
+    if unit != period.unit:
         raise ValueError(f"{text!r} is not a {unit}: write it like {EXAMPLES[unit]}, or use --week")
     return period
+
+
+def _parse_week(text: str, zone: str) -> Period:
+    """Parse ``--week``. Without the W, a number up to 12 is a month, as releases have documented."""
+    match = re.fullmatch(r"(?P<year>\d{4})[-/\s]+(?P<number>\d\d?)", text.strip())
+    if match is None:
+        return Period.parse(text, zone)
+    week = f"{match['year']}-W{match['number']}"
+    if int(match["number"]) > 12:
+        try:
+            return Period.parse(week, zone)
+        except ValueError:
+            raise ValueError(f"{text!r} does not exist: that year has no week {match['number']}") from None
+    month = Period.parse(text, zone)
+    warn("--week", f"{text} is read as a month; write --month {month.name}, or --week {week} for the week")
+    return month
 
 
 def _load_report(

@@ -14,6 +14,7 @@ from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membersh
 from canary.joining.gateway_link import Unreachable
 from canary.joining.process import permissions_of
 from fivenines.commands.running.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
+from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.output import fail
 from fivenines.embedded.runtime import keep_heap_small, run
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
@@ -48,10 +49,9 @@ CommandsOption = Annotated[
 ]
 PythonOption = Annotated[
     list[str] | None,
-    typer.Option(
+    names_option(
         "--allow-python",
-        metavar="NAME",
-        help="Let checks call this FILE.py, FILE.py:FUNCTION or entry point. Repeatable.",
+        "Let checks call this FILE.py, FILE.py:FUNCTION or entry point. Repeatable.",
     ),
 ]
 AnyCommandOption = Annotated[
@@ -59,10 +59,9 @@ AnyCommandOption = Annotated[
 ]
 SecretsOption = Annotated[
     list[str] | None,
-    typer.Option(
+    names_option(
         "--allow-secret",
-        metavar="NAME|PATH",
-        help="Let checks name only these variables, files and folders, such as 'SHOP_*' or /etc/shop. Repeatable. "
+        "Let checks name only these variables, files and folders, such as 'SHOP_*' or /etc/shop. Repeatable. "
         "Default: all that this user can read.",
     ),
 ]

@@ -1,6 +1,7 @@
 """The command ``fivenines watch URL``: test URLs, add them to the configuration file and start monitoring (shell)."""
 
 import asyncio
+import re
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -10,6 +11,7 @@ from canary.kinds.kind import Kind
 from fivenines.commands.checking.check_results import CheckResult, format_steps
 from fivenines.commands.running.up import up
 from fivenines.commands.running.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
+from fivenines.commands.shared.flag_kinds import Duration, Recipients, duration_option, recipients_option
 from fivenines.commands.shared.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import rewrite
@@ -25,19 +27,18 @@ from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 
 NotifyOption = Annotated[
-    list[str] | None,
-    typer.Option(
+    list[Recipients] | None,
+    recipients_option(
         "--notify",
-        metavar="WHERE",
-        help="Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS or alertmanager:URL. Repeatable.",
+        "Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS or alertmanager:URL. Repeatable.",
     ),
 ]
 PageAfterOption = Annotated[
-    str | None,
-    typer.Option(
+    Duration | None,
+    duration_option(
         "--page-after",
-        metavar="DURATION",
-        help="How long the service must be down before it pages, such as 2m. Default: follows from the objective.",
+        "How long the service must be down before it pages, such as 2m. Default: follows from the objective.",
+        unit="s",
     ),
 ]
 ObjectiveOption = Annotated[
@@ -124,15 +125,16 @@ def _write_targets(
         typer.echo(f"{path} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
 
 
-def _parse_service_options(page_after: str | None, objective: str | None) -> dict[str, str]:
+def _parse_service_options(page_after: Duration | None, objective: str | None) -> dict[str, str]:
     """Return the options as settings of a service, with their units; raise ``ValueError`` if one is invalid."""
     settings = {}
     if objective is not None:
         settings["objective"] = f"{parse_objective(objective) * 100:.12g} %"
     if page_after is not None:
-        parse_seconds(page_after)
-        typed = page_after.strip()
-        settings["page_after"] = f"{typed}s" if typed[-1].isdigit() else typed
+        seconds = page_after.seconds()
+        typed = page_after.text.strip()
+        parse_seconds(typed)  # the setting has an upper limit
+        settings["page_after"] = f"{seconds:.12g}s" if typed[-1].isdigit() else typed
     return settings
 
 
@@ -169,9 +171,14 @@ def _describe_version(result: CheckResult, header: str) -> str:
     return f"  no version: the response has no header {header}, only {', '.join(sorted(headers))}"
 
 
-def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
+def _parse_notify(value: Recipients, mail_server: str | None) -> dict[str, Any]:
     """Convert a ``--notify`` value to an entry of the ``notify`` section; raise ``ValueError`` if it is invalid."""
+    text = value.text
+    if re.search(r"[,;\s](webhook|alertmanager|slack):|://.*[,;\s]mailto:", text):
+        raise ValueError("--notify takes one destination; repeat it for each")
     kind, _, address = text.partition(":")
+    if "@" in kind:
+        kind = "mailto"
     match kind:
         case "webhook" | "alertmanager" if address:
             return {kind: address}
@@ -180,7 +187,7 @@ def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
         case "slack":
             raise ValueError(f"{text}: write the address of Slack's webhook to a file, and name the file: slack:FILE")
         case "mailto" if mail_server:
-            return {"mail": {"to": [address], "server": mail_server}}
+            return {"mail": {"to": value.addresses(), "server": mail_server}}
         case "mailto":
             raise ValueError(f"{text}: name the mail server too: --mail-server HOST")
     raise ValueError(f"{text}: write webhook:URL, slack:FILE, mailto:ADDRESS or alertmanager:URL")

@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta, tzinfo
 
 import typer
 
+from fivenines.commands.shared.flag_kinds import Time
 from fivenines.commands.shared.output import fail
 from fivenines_core.io.quantities import parse_duration
 
@@ -105,3 +106,18 @@ def format_time_range(start: float, end: float, zone: tzinfo = UTC) -> str:
         return text
     local = " until ".join(f"{at.astimezone():%F %T %Z}" for at in (first, last))
     return f"{text} (local time: {local})"
+
+
+def format_time(at: float, zone: tzinfo) -> str:
+    """Format a time so that it can be given to a flag: ``2026-11-24T13:00:00+01:00``, or with ``Z`` for UTC."""
+    return datetime.fromtimestamp(at, zone).isoformat(timespec="seconds").replace("+00:00", "Z")
+
+
+def read_past_range(start: Time, end: Time, zone: tzinfo) -> tuple[float, float]:
+    """Return both ends in epoch seconds. From ``23:00`` to ``01:00`` means the two hours that began most recently."""
+    now = datetime.now(zone)
+    first = start.read(now)
+    last = end.read(now, after=first)
+    if first.timestamp() >= last.timestamp():
+        fail(f"{start.flag} must be before {end.flag}")
+    return first.timestamp(), last.timestamp()

@@ -11,6 +11,7 @@ import sys
 import time
 from datetime import UTC, datetime
 from typing import Annotated, Any, NoReturn
+from zoneinfo import ZoneInfo
 
 import typer
 
@@ -22,6 +23,7 @@ from cluster.archive.opening import open_address, open_configured
 from cluster.archive.restore import NotArchived, Restored, read_table
 from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
+from fivenines.commands.shared.flag_kinds import Time, time_option
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options import (
     FINDING,
@@ -33,14 +35,16 @@ from fivenines.commands.shared.options import (
     print_json,
 )
 from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.times import format_time
 from fivenines.config import Config
 from fivenines.embedded import secrets
-from fivenines.practice.commands.restore_writer import RestoreFailed, parse_restore_time, write_table
+from fivenines.practice.commands.restore_writer import RestoreFailed, write_table
 
 archive = typer.Typer(
     help="List and verify the bundled store's log archive.\n\nExample: fivenines cluster archive verify",
     no_args_is_help=True,
 )
+LATEST = Time("--at", "latest")
 ArchiveOption = Annotated[
     str | None,
     typer.Option(
@@ -97,8 +101,8 @@ def restore(
     table: Annotated[str, typer.Option("--table", help="The table to restore, by the name it had at that time.")],
     as_: Annotated[str, typer.Option("--as", help="The name of the new table.")],
     at: Annotated[
-        str, typer.Option("--at", help="The time to restore to, like 2026-11-24T12:00:00Z, or latest.")
-    ] = "latest",
+        Time, time_option("--at", "The time to restore to, such as '2026-11-24 12:00' in time_zone, or latest.")
+    ] = LATEST,
     address: ArchiveOption = None,
     endpoint: Annotated[
         str | None, typer.Option("--endpoint", help="URL of the store to write to. Default: the store running here.")
@@ -112,10 +116,8 @@ def restore(
     Example: fivenines cluster restore --table orders --at 2026-11-24T12:00:00Z --as orders-before
     """
     settings = load_effective_config(config)
-    try:
-        restore_time = parse_restore_time(at)
-    except ValueError as error:
-        fail(f"fivenines cluster restore: {error}")
+    zone = ZoneInfo(settings.cfa.time_zone)
+    restore_time = None if at == LATEST else at.read(datetime.now(zone)).timestamp()
     _check_restore_time(settings, restore_time)
     url = endpoint or next(iter(settings.traffic.routers), None)
     if url is None:
@@ -126,9 +128,10 @@ def restore(
         write_table(restored, as_, endpoint=url, signer=_signer(settings), progress=_progress_printer(restored.count))
     )
     if as_json:
-        print_json(_summary(restored, as_, at, count))
+        print_json(_summary(restored, as_, at.text, count))
     else:
-        typer.echo(f"{as_}: {count} items of {table} as of {at}")
+        when = at.text if restore_time is None else format_time(restore_time, zone)
+        typer.echo(f"{as_}: {count} items of {table} as of {when}")
 
 
 def _check_restore_time(settings: Config, restore_time: float | None) -> None:

@@ -16,6 +16,7 @@ import typer
 
 from fivenines.clients.running import find_running
 from fivenines.commands.on_call.fire_drill import page
+from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_option
 from fivenines.commands.shared.options import (
     FINDING,
     ConfigOption,
@@ -27,7 +28,6 @@ from fivenines.commands.shared.options import (
     print_json,
 )
 from fivenines.config import Config
-from fivenines.config.durations import parse_duration
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.practice.commands.demo import SERVICES_CONFIGURED_MESSAGE
 from fivenines.practice.demo.control import ControlError, NotRunning
@@ -81,13 +81,9 @@ def run_(
         Path | None, typer.Option("--file", help="Your own scenario (YAML) instead of a named one.")
     ] = None,
     seed: Annotated[int, typer.Option("--seed", help="Seed for random faults and traffic.")] = 0,
-    lasts: Annotated[str | None, typer.Option("--lasts", help="Override the scenario's duration, e.g. 2m.")] = None,
-    only: Annotated[
-        list[str] | None, typer.Option("--only", help="With 'all': run only this scenario. Repeatable.")
-    ] = None,
-    skip: Annotated[
-        list[str] | None, typer.Option("--skip", help="With 'all': skip this scenario. Repeatable.")
-    ] = None,
+    lasts: Annotated[Duration | None, duration_option("--lasts", "Override the scenario's duration, e.g. 2m.")] = None,
+    only: Annotated[list[str] | None, names_option("--only", "With 'all': run only these scenarios.")] = None,
+    skip: Annotated[list[str] | None, names_option("--skip", "With 'all': skip these scenarios.")] = None,
     repeat: Annotated[int, typer.Option("--repeat", min=1, max=100, help="Number of runs.")] = 1,
     simulated: SimulatedOption = False,
     trace: TraceOption = None,
@@ -107,8 +103,9 @@ def run_(
     loaded = load_instance_config(config) if running and running.is_demo else load_config_or_exit(config)
     if loaded.services:
         fail(f"fivenines drill: {SERVICES_CONFIGURED_MESSAGE}")
+    seconds = None if lasts is None else lasts.seconds()
     try:
-        scenarios = _filter_scenarios(_load_scenarios(name, file, lasts), only or [], skip or [])
+        scenarios = _filter_scenarios(_load_scenarios(name, file, seconds), only or [], skip or [])
         if chart is not None:
             _check_chart(chart, scenarios * repeat)
         if simulated:
@@ -167,7 +164,7 @@ def _run_simulated(
     return run_all(scenarios, config, seed=seed, repeat=repeat, trace=trace, replay_args=replay_args)
 
 
-def _load_scenarios(name: str | None, file: Path | None, lasts: str | None) -> list[Scenario]:
+def _load_scenarios(name: str | None, file: Path | None, seconds: float | None) -> list[Scenario]:
     if (name is None) == (file is None):
         raise ScenarioError("give a name of 'fivenines drill list', 'all', or --file FILE")
     if file is not None:
@@ -178,9 +175,8 @@ def _load_scenarios(name: str | None, file: Path | None, lasts: str | None) -> l
             if name == "all"
             else [load_builtin(name or "")]
         )
-    if lasts is None:
+    if seconds is None:
         return scenarios
-    seconds = parse_duration(lasts)
     # With "all", only scenarios that set a duration are changed; the others end by themselves.
     return [s.model_copy(update={"lasts": seconds}) if s.lasts or name != "all" else s for s in scenarios]
 

@@ -8,6 +8,7 @@ import typer
 from pydantic import ValidationError
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, places_of
+from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
 from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines.config.durations import parse_duration
@@ -62,7 +63,7 @@ def add(
         ),
     ] = None,
     lasts: Annotated[
-        str | None, typer.Option("--for", help="Duration, e.g. 30s. Default: until 'fivenines fault clear'.")
+        Duration | None, duration_option("--for", "Duration, e.g. 30s. Default: until 'fivenines fault clear'.")
     ] = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
@@ -77,11 +78,11 @@ def add(
             if values.get(end, "").count("-") < 2 and end in values:
                 values[end] = _parse_pairs(values[end].split(","), ":")  # from=zone:az1,role:router
         fault = Fault.model_validate({"kind": kind, **values})
-        seconds = parse_duration(lasts) if lasts else None
     except ValidationError as error:
         fail(f"fivenines fault add: {describe_error(error)}")
     except ValueError as error:
-        fail(f"fivenines fault add: settings are name=value, --for is a duration like 30s ({error})")
+        fail(f"fivenines fault add: settings are name=value ({error})")
+    seconds = lasts.seconds() if lasts else None
     added = _run(RegionFaults(load_instance_config(config)).add(fault, seconds))
     if as_json:
         return print_json(added)
@@ -91,7 +92,7 @@ def add(
 
 @app.command()
 def clear(
-    ids: Annotated[list[str] | None, typer.Argument(help="IDs of the faults to remove. Default: all.")] = None,
+    ids: Annotated[list[str] | None, names_argument("ID", "IDs of the faults to remove. Default: all.")] = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
 ) -> None:

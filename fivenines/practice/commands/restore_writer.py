@@ -22,7 +22,6 @@ from cluster.model import index_definitions, key_schemas
 from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
 from fivenines.commands.shared.output import first_cause
-from fivenines.commands.shared.times import parse_time
 from fivenines_core.io.http_client import http_session
 
 BATCH_ITEMS = 25
@@ -49,14 +48,6 @@ def _if_it_fails(outcome: str) -> Iterator[None]:
         yield
     except RestoreFailed as error:
         raise RestoreFailed(f"{error}\n{outcome}") from error
-
-
-def parse_restore_time(text: str) -> float | None:
-    """Parse a time like ``2026-11-24T12:00:00Z`` to epoch seconds, or ``latest`` to None; may raise ValueError."""
-    try:
-        return None if text == "latest" else parse_time(text, zone=None)
-    except ValueError:
-        raise ValueError(f"'{text}' is not a time; write it like 2026-11-24T12:00:00Z, or latest") from None
 
 
 class StoreWriter:

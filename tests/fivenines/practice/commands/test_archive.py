@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from cluster.archive.directory import DirectoryStore
 from fivenines.cli import app
-from fivenines.practice.commands.restore_writer import parse_restore_time, split_batches
+from fivenines.practice.commands.restore_writer import split_batches
 from tests.cluster.api.front_world import ACCESS_KEY_ID, SECRET, serving
 from tests.cluster.archive.archived_tables import archived_table
 
@@ -117,11 +117,7 @@ def test_the_configured_archive_is_used_and_a_wrong_one_is_reported(archive, com
     assert "is no archive" in command("archive", "list", "--archive", "http://x")[2]
 
 
-def test_times_are_utc_and_batches_fit_batch_write_item():
-    assert parse_restore_time("latest") is None
-    assert parse_restore_time("2026-11-24T12:00:00Z") == 1795521600.0
-    with pytest.raises(ValueError, match="not a time"):
-        parse_restore_time("2026-11-24T12:00:00")
+def test_batches_fit_batch_write_item():
     small = [{"pk": {"S": str(n)}} for n in range(60)]
     assert [len(batch) for batch in split_batches(small)] == [25, 25, 10]
     large = [{"pk": {"S": "x" * 300_000}} for _ in range(30)]

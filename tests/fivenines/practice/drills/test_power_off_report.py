@@ -44,10 +44,10 @@ def test_a_series_ends_with_a_table() -> None:
 
 def test_of_all_drills_only_those_with_a_length_are_shortened() -> None:
     """`run all --lasts 1m` shortens calm and power-off-random; what ends by itself stays as it is."""
-    chosen = {scenario.name: scenario.lasts for scenario in _load_scenarios("all", None, "1m")}
+    chosen = {scenario.name: scenario.lasts for scenario in _load_scenarios("all", None, 60.0)}
     assert set(chosen) == set(builtin_names())
     assert (chosen["calm"], chosen["power-off-random"], chosen["leader-crash"]) == (60.0, 60.0, None)
-    assert _load_scenarios("leader-crash", None, "1m")[0].lasts == 60.0
+    assert _load_scenarios("leader-crash", None, 60.0)[0].lasts == 60.0
     assert _load_scenarios("power-off-random", None, None)[0].lasts == 600.0
 
 

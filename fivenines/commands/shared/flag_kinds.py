@@ -1,0 +1,170 @@
+"""Declare a flag as a list of names, a duration, a time or a recipient (shell).
+
+All flags of one kind accept the same forms and have the same doubts. A list of names arrives in the command split. The
+other kinds arrive as typed, and the command asks for their value when it is ready: a time needs ``time_zone`` first.
+"""
+
+import contextlib
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from itertools import pairwise
+from typing import Any
+
+import typer
+
+from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.time_forms import parse_time
+from fivenines_core.io.quantities import parse_duration
+from fivenines_core.model.name_lists import split_names, split_recipients
+
+_TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
+_NEGATIVE_OFFSET = re.compile(r"(?i)\S[ t]+[\d:.]+(?: ?[ap]m)? ?([-/]\d[\d:]*)(?: [a-z/_]+)?\s*$")
+
+
+def warn(flag: str, doubt: str) -> None:
+    """Say that a flag's value is accepted, but may not be what was meant."""
+    typer.echo(f"warning: {flag}: {doubt}", err=True)
+
+
+@dataclass(frozen=True)
+class _Typed:
+    """A flag and the text that was typed for it. Like that text, it is false if it is empty."""
+
+    flag: str
+    text: str
+
+    def __str__(self) -> str:
+        return self.text
+
+    def __bool__(self) -> bool:
+        return bool(self.text)
+
+
+@dataclass(frozen=True)
+class Duration(_Typed):
+    """The value of a :func:`duration_option`."""
+
+    unit: str = ""
+    """The unit of a bare number. Without one, a bare number is refused."""
+
+    def seconds(self) -> float:
+        """Return the duration, or exit with status 2."""
+        try:
+            return parse_duration(self._with_unit())
+        except ValueError as error:
+            fail(f"{self.flag}: {error}")
+
+    def _with_unit(self) -> str:
+        text = self.text.strip()
+        if not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
+            return text
+        if float(text) == 0:
+            return "0s"
+        if not self.unit:
+            raise ValueError(f"{text} needs a unit; write it like {text}m or {text}h")
+        if self.unit == "s":
+            warn(self.flag, f"{text} is read as seconds; write {text}s or {text}m")
+        return text + self.unit
+
+
+@dataclass(frozen=True)
+class Time(_Typed):
+    """The value of a :func:`time_option`."""
+
+    dates_are_utc: bool = False
+    """True where a release documented that a date without a zone is UTC. Scripts rely on that."""
+    may_be_age: bool = False
+    """True if ``6h`` means ``6h ago``. Elsewhere it could be meant as a length, or as six o'clock."""
+
+    def read(self, now: datetime, after: datetime | None = None) -> datetime:
+        """Return the time, or exit with status 2. ``now`` must be in ``time_zone``; see :func:`parse_time`."""
+        text = self._with_ago()
+        try:
+            local = parse_time(text, now, after=after)
+            at = parse_time(text, now, after=after, zone_of_dates=UTC) if self.dates_are_utc else local
+        except (ValueError, OverflowError, OSError) as error:
+            fail(f"{self.flag}: {self.text!r} is not a time ({error}); write it like {_TIME_EXAMPLES}")
+        self._warn_of_doubts(at, local, now)
+        return at
+
+    def _with_ago(self) -> str:
+        if self.may_be_age:
+            with contextlib.suppress(ValueError):
+                parse_duration(self.text)
+                return f"{self.text} ago"
+        return self.text
+
+    def _warn_of_doubts(self, at: datetime, local: datetime, now: datetime) -> None:
+        shown = datetime.fromtimestamp(at.timestamp(), now.tzinfo)
+        result = f"so this is {shown:%F %R %Z}"
+        offset = _NEGATIVE_OFFSET.search(self.text)
+        if at.timestamp() != local.timestamp():
+            remedy = f"add UTC to confirm that, or write '{self.text} {now.tzinfo}'"
+            warn(self.flag, f"here a date without a zone is read as UTC, {result}; {remedy}")
+        elif offset and at.utcoffset() != shown.utcoffset():
+            warn(self.flag, f"{offset[1]} is read as an offset from UTC, not as the end of a range, {result}")
+        elif at.replace(fold=0).utcoffset() != at.replace(fold=1).utcoffset():
+            warn(self.flag, f"the clocks change in that hour, {result}")
+
+
+@dataclass(frozen=True)
+class Recipients(_Typed):
+    """The value of a :func:`recipients_option` or :func:`recipients_argument`."""
+
+    def addresses(self) -> list[str]:
+        """Return the mail addresses without their owners' names, or exit with status 2."""
+        addresses = split_recipients(self.text) or [self.text]
+        for address in addresses:
+            if "@" not in address:
+                fail(f"{self.flag}: {address!r} is not a mail address such as ann@example.org")
+        return addresses
+
+
+def duration_option(flag: str, description: str, *, unit: str = "") -> Any:
+    """Declare an option of the type :class:`Duration`."""
+    return typer.Option(flag, metavar="DURATION", help=description, parser=lambda text: Duration(flag, str(text), unit))
+
+
+def time_option(flag: str, description: str, *, dates_are_utc: bool = False, may_be_age: bool = False) -> Any:
+    """Declare an option of the type :class:`Time`."""
+    return typer.Option(
+        flag, metavar="TIME", help=description, parser=lambda text: Time(flag, str(text), dates_are_utc, may_be_age)
+    )
+
+
+def recipients_option(flag: str, description: str) -> Any:
+    """Declare an option of the type :class:`Recipients`."""
+    return typer.Option(flag, metavar="WHERE", help=description, parser=lambda text: Recipients(flag, str(text)))
+
+
+def recipients_argument(name: str, description: str) -> Any:
+    """Declare an argument of the type :class:`Recipients`."""
+    return typer.Argument(metavar=name, help=description, parser=lambda text: Recipients(name, str(text)))
+
+
+def names_option(flag: str, description: str) -> Any:
+    """Declare an option of the type ``list[str]``. It may be repeated, and each value may hold several names."""
+    return typer.Option(flag, metavar="NAMES", help=description, callback=lambda values: read_names(flag, values))
+
+
+def names_argument(name: str, description: str) -> Any:
+    """Declare arguments of the type ``list[str]``. Each may hold several names."""
+    return typer.Argument(metavar=name, help=description, callback=lambda values: read_names(name, values))
+
+
+def read_names(flag: str, values: list[str] | None) -> list[str]:
+    """Return the names in all the values of a flag."""
+    return [name for value in values or () for name in _split_value(flag, value)]
+
+
+def _split_value(flag: str, value: str) -> list[str]:
+    # An empty value stays, because no name at all often means everything.
+    names = split_names(value) or [value]
+    # The name of a part or a file may hold a comma, as api/Acme, Inc. does.
+    if any("/" in name and "/" not in following for name, following in pairwise(names)):
+        names = [value]
+    for name in names:
+        if re.search(r"[,;\n]|\s[\w.-]+/", name):
+            warn(flag, f"{name!r} is read as one name; if these are several, give each separately")
+    return names
