@@ -11,7 +11,7 @@ import ssl
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
@@ -37,6 +37,7 @@ from fivenines_core.wire.notice import Notice
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
 
+TIMEOUT_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
 MAX_COMPONENTS = 24
@@ -68,7 +69,7 @@ class AlarmEngineClient:
     ``_json`` returns what the engine sent, with the fields that this release does not know.
     """
 
-    def __init__(self, base_url: str, timeout_seconds: float = 3.0, token: str | None = None) -> None:
+    def __init__(self, base_url: str, timeout_seconds: float = TIMEOUT_SECONDS, token: str | None = None) -> None:
         self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
@@ -76,11 +77,15 @@ class AlarmEngineClient:
 
     @classmethod
     def from_config(
-        cls, settings: "CfaConfig", url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
+        cls,
+        settings: "CfaConfig",
+        url: str | None = None,
+        token: str | None = None,
+        timeout_seconds: float = TIMEOUT_SECONDS,
     ) -> Self:
         """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
         if token is None:
-            token = first_readable_token(filter(None, (settings.read_token_file, settings.operator_token_file)))
+            token = first_readable_token(settings.read_token_file, settings.operator_token_file)
         return cls(url or listener_url(settings.host, settings.port), timeout_seconds, token)
 
     def status(self) -> Status:
@@ -330,9 +335,9 @@ def _plain_opener() -> urllib.request.OpenerDirector:
     return _opener(None)
 
 
-def first_readable_token(files: Iterable[Path]) -> str | None:
+def first_readable_token(*files: Path | None) -> str | None:
     """Return the token in the first of ``files`` that this user can read."""
-    for file in files:
+    for file in filter(None, files):
         with contextlib.suppress(OSError, ValueError):
             return read_token(file)
     return None

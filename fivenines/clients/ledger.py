@@ -1,16 +1,15 @@
 """Async HTTP client for a collector's ledger, its database of request counts (shell)."""
 
-from pathlib import Path
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
-import aiohttp
 import msgspec
 
-from fivenines.config import Config
-from fivenines_core.io.client_tls import TlsFiles, collector_tls
-from fivenines_core.io.http_client import http_session
+from fivenines.clients.instance import LedgerAccess
+from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.secret_file import read_token
-from fivenines_core.model.listening import listener_url
+
+if TYPE_CHECKING:
+    from fivenines.config import Config
 
 TIMEOUT_SECONDS = 120.0
 
@@ -26,18 +25,14 @@ class LedgerRequestFailed(OSError):
 class LedgerClient:
     """Client for one collector's ledger API."""
 
-    def __init__(self, url: str, token_file: Path | None, tls_files: TlsFiles) -> None:
-        self.url, self._token_file, self._tls_files = url, token_file, tls_files
+    def __init__(self, access: LedgerAccess) -> None:
+        self.url = access.url
+        self._access = access
 
     @classmethod
-    def from_config(cls, config: Config) -> Self:
-        """Create a client for the configured collector, with the alarm engine's TLS files or else the canaries'."""
-        collector, cfa = config.collector, config.cfa
-        url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
-        if len(cfa.ledger_urls) == 1 and cfa.ledger_urls[0].startswith("https:"):
-            url = cfa.ledger_urls[0].rstrip("/")  # it has the name that is in the certificate
-        tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
-        return cls(url, collector.token_file or cfa.collector_token_file, tls)
+    def from_config(cls, config: "Config") -> Self:
+        """Create a client for the configured collector."""
+        return cls(LedgerAccess.from_config(config))
 
     async def get(self, path: str, parameters: dict[str, str]) -> Any:
         """Send a GET and return the JSON response; raise :class:`CollectorUnreachable` or :class:`LedgerRequestFailed`."""
@@ -48,16 +43,22 @@ class LedgerClient:
         return await self._request("POST", path, json=value)
 
     async def _request(self, method: str, path: str, **options: Any) -> Any:
+        # These are slow to import, and `silence` and `maintenance` seldom send a request to the ledger.
+        import aiohttp  # noqa: PLC0415
+
+        from fivenines_core.io.http_client import http_session  # noqa: PLC0415
+
         headers = {}
-        if self._token_file is not None and self._token_file.exists():
+        token_file = self._access.token_file
+        if token_file is not None and token_file.exists():
             try:
-                headers["Authorization"] = f"Bearer {read_token(self._token_file)}"
+                headers["Authorization"] = f"Bearer {read_token(token_file)}"
             except (OSError, ValueError) as error:
                 raise LedgerRequestFailed(f"collector.token_file: {error}") from error
         timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS, connect=3.0)
         try:
             async with (
-                http_session(collector_tls(self._tls_files, self.url), timeout=timeout, headers=headers) as session,
+                http_session(collector_tls(self._access, self.url), timeout=timeout, headers=headers) as session,
                 session.request(method, self.url + path, **options) as response,
             ):
                 body = await response.read()

@@ -1,7 +1,7 @@
 """Find the ``fivenines up`` that runs with a configuration file, without loading that file (shell).
 
 Loading and validating 10,000 checks takes seconds. ``up`` therefore notes in its state directory which file it runs
-and where its alarm engine listens. Where that note is missing or in doubt, the caller loads the configuration.
+and how to talk to it. Where that note is missing or in doubt, the caller loads the configuration.
 """
 
 import contextlib
@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 
+from fivenines.clients.instance import Instance
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 
 RUNNING = "running.json"
@@ -18,7 +19,10 @@ _STATE_DIR = re.compile(r"""(?m)^[^#\n]*?state_dir["']?[ \t]*:[ \t]*["']?([^"'\r
 
 
 class Running(msgspec.Struct, frozen=True):
-    """The note of a running ``up``. Its paths are absolute."""
+    """The note of a running ``up``. Its paths are absolute.
+
+    Older releases note no ``instance``, and their commands read ``url`` and ``token_files``.
+    """
 
     pid: int
     config_file: str
@@ -26,6 +30,14 @@ class Running(msgspec.Struct, frozen=True):
     token_files: list[str]
     state_dir: str = ""
     is_demo: bool = False
+    instance: Instance | None = None
+
+    def to_json(self) -> str:
+        """Return the text of the note. Paths are made absolute, because a command may run in another folder."""
+        return msgspec.json.encode(self, enc_hook=lambda path: str(path.absolute())).decode()
+
+
+_NOTE_DECODER = msgspec.json.Decoder(Running, dec_hook=lambda _type, text: Path(text))
 
 
 def find_running(path: Path | None, state_dir: Path | None = None) -> Running | None:
@@ -51,7 +63,7 @@ def written_state_dir(path: Path | None) -> Path:
 def running_in(state_dir: Path) -> Running | None:
     """Return the ``up`` that runs with this state directory, and not with one that it was copied from; or None."""
     try:
-        running = msgspec.json.decode((state_dir / RUNNING).read_bytes(), type=Running)
+        running = _NOTE_DECODER.decode((state_dir / RUNNING).read_bytes())
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)
         is_here = state_dir.samefile(running.state_dir or state_dir)

@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from fivenines.clients.instance import Instance
 from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
@@ -17,7 +18,6 @@ from fivenines.config.shorthand import Watched
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
-from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.settings import COMMANDS
 
@@ -40,14 +40,20 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
         state_dir / RESOLVED, msgspec.json.format(json.dumps(escape_variables(values), ensure_ascii=False), indent=1)
     )
     _write_private(state_dir / GIVEN, _serialize(given))
-    _write_private(state_dir / RUNNING, msgspec.json.encode(_running(given, resolved)).decode())
+    _write_private(state_dir / RUNNING, _running(given, resolved).to_json())
 
 
 def _running(given: Config, resolved: Config) -> Running:
-    cfa = resolved.cfa
-    token_files = [str(file.absolute()) for file in (cfa.read_token_file, cfa.operator_token_file) if file]
-    file, url = Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute(), listener_url(cfa.host, cfa.port)
-    return Running(os.getpid(), str(file), url, token_files, str(resolved.state_dir.absolute()), not given.services)
+    instance = Instance.from_config(resolved)
+    return Running(
+        pid=os.getpid(),
+        config_file=str(Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute()),
+        url=instance.engine_url,
+        token_files=[str(file.absolute()) for file in (instance.read_token_file, instance.operator_token_file) if file],
+        state_dir=str(resolved.state_dir.absolute()),
+        is_demo=not given.services,
+        instance=instance,
+    )
 
 
 def _write_private(path: Path, text: str) -> None:

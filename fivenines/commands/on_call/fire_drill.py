@@ -7,10 +7,12 @@ from typing import Annotated, Any
 import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.clients.instance import Instance
+from fivenines.commands.shared.config_options import ConfigOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import FINDING, ConfigOption, JsonOption, load_effective_config, print_json
-from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_client, operator_name
-from fivenines_core.model.inventory import Inventory
+from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
+from fivenines.commands.shared.output import FINDING, JsonOption, print_json
 
 POLL_SECONDS = 0.5
 GRACE_SECONDS = 5.0
@@ -31,7 +33,8 @@ def page(
 
     Example: fivenines drill page --now
     """
-    client = operator_client(config, cfa)
+    instance = find_instance(config)
+    client = operator_client(instance, cfa)
     with exit_on_error("drill page"):
         drill_id = client.begin_fire_drill(operator_name(by))["id"] if now else None
     with exit_on_error("drill page: the test page was started, but its result is unknown" if now else "drill page"):
@@ -40,7 +43,7 @@ def page(
     if as_json:
         print_json({**response, "drills": drills})
     else:
-        typer.echo("\n".join(_format_drills(response, drills, load_effective_config(config).cfa.inventory)))
+        typer.echo("\n".join(_format_drills(response, drills, instance)))
     raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
@@ -56,7 +59,7 @@ def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]
         time.sleep(POLL_SECONDS)
 
 
-def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], inventory: Inventory) -> list[str]:
+def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], instance: Instance) -> list[str]:
     upcoming = response["next_at"]
     planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_utc(upcoming)}"
     lines = [f"{planned}; a page must arrive within {response['objective_seconds']:g} s"]
@@ -64,15 +67,16 @@ def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], inven
         verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
         scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
         lines.append(f"{_format_utc(drill['began_at'])}  {verdict:<10} {scope}{_format_acknowledgement(drill)}")
-        lines += [f"    {_format_destination(destination, inventory)}" for destination in drill["destinations"]]
+        lines += [f"    {_format_destination(destination, instance)}" for destination in drill["destinations"]]
     return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
 
 
-def _format_destination(destination: dict[str, Any], inventory: Inventory) -> str:
+def _format_destination(destination: dict[str, Any], instance: Instance) -> str:
     delivery = "has not accepted it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
     late = " LATE" if destination["in_time"] is False else ""
     error = f"  ({destination['error']})" if destination["error"] else ""
-    return f"{inventory.destination_title(destination['name']):<20} {delivery}{late}{error}"
+    title = instance.destination_titles.get(destination["name"], destination["name"])
+    return f"{title:<20} {delivery}{late}{error}"
 
 
 def _format_acknowledgement(drill: dict[str, Any]) -> str:

@@ -9,20 +9,15 @@ from typing import Annotated, Any
 
 import typer
 
-from cfa.deployments.gate.decision import BAKE_SECONDS, TOLERANCE, percent
+from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE, percent
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import (
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_effective_config,
-    print_json,
-)
 from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
+from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.times import parse_duration_option, parse_time_option
-from fivenines.config.durations import parse_duration
+from fivenines_core.io.quantities import parse_duration
 
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
@@ -73,7 +68,7 @@ def gate(
         query["version"] = escape_invalid_utf8(version)
     if since is not None:
         query["since"] = _parse_since(since)
-    client = AlarmEngineClient.from_config(load_effective_config(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
+    client = reading_client(find_instance(config), cfa, timeout_seconds=TIMEOUT_SECONDS)
     with exit_on_error("gate"):
         response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
     _print_decision(response, as_json)

@@ -7,25 +7,18 @@ import typer
 from rich.console import Console
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.clients.instance import Instance
 from fivenines.commands.display.views import incident_table, incident_text
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
-from fivenines.commands.shared.options import (
-    FINDING,
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_effective_config,
-    print_json,
-)
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.options_operators import (
     ByOption,
     CfaOption,
     escape_invalid_utf8,
-    operator_client,
     operator_name,
 )
-from fivenines_core.model.inventory import Inventory
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
@@ -90,7 +83,8 @@ def incidents(
 
     Example: fivenines incidents publish i-20261124-090000-service-api "We are restoring your data." --to api/acme
     """
-    client = operator_client(config, cfa)
+    instance = find_instance(config)
+    client = operator_client(instance, cfa)
     filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
     filters["blips"] = "only" if blips else "exclude"
     try:
@@ -103,7 +97,7 @@ def incidents(
             case _ if to:
                 fail("fivenines incidents: --to is only for publish ID TEXT.")
             case ["ack", name] if team and not service:
-                own = _failing_services(client.incident(name), team, load_effective_config(config).cfa.inventory)
+                own = _failing_services(client.incident(name), team, instance)
                 _update(client, name, "acknowledge", by=by, text=comment, service=",".join(own), as_json=as_json)
             case _ if team:
                 fail("fivenines incidents: write ack ID --team NAME, without --service.")
@@ -123,15 +117,15 @@ def incidents(
         fail(f"fivenines incidents: {error}")
 
 
-def _failing_services(incident: Incident, team: str, inventory: Inventory) -> list[str]:
+def _failing_services(incident: Incident, team: str, instance: Instance) -> list[str]:
     """Return the team's failing services. Exit if there is none, because naming none would acknowledge all."""
-    if team not in inventory.teams:
-        fail(f"No team {team!r}. Configured: {', '.join(inventory.teams) or 'none'}.")
+    if team not in instance.services_by_team:
+        fail(f"No team {team!r}. Configured: {', '.join(instance.services_by_team) or 'none'}.")
     if incident.affected:
         failing = [part.service for part in incident.affected if part.state == "failing"]
     else:
         failing = [incident.scope.get("service", "")]
-    if not (own := [name for name in inventory.services_of(team) if name in failing]):
+    if not (own := [name for name in instance.services_by_team[team] if name in failing]):
         fail(f"No service of {team} is failing in {incident.id}. To acknowledge all of it, leave out --team.")
     return own
 

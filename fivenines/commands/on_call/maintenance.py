@@ -7,7 +7,6 @@ also records an exclusion there.
 
 import asyncio
 import time
-from pathlib import Path
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
@@ -15,20 +14,14 @@ import typer
 
 from cfa.incidents.recurrence import Repeat
 from fivenines.clients.alarm_engine import EngineUnreachable, ReplyLost, RequestRejected
+from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import format_recurrence
 from fivenines.commands.on_call.publishing import print_readers
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.name_checks import AnywayOption, check_scope
-from fivenines.commands.shared.options import (
-    FINDING,
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_effective_config,
-    print_json,
-)
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
@@ -39,13 +32,13 @@ from fivenines.commands.shared.options_operators import (
     ScopeOption,
     StartOption,
     escape_invalid_utf8,
-    operator_client,
     operator_name,
     parse_scope,
     parse_time_span,
     print_ended,
     print_mutes,
 )
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time_range
 from fivenines_core.model.time_zones import canonical_time_zone
 from fivenines_core.wire.api_monitoring import Mute
@@ -80,11 +73,12 @@ def add(
 
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
+    instance = find_instance(config)
     try:
-        zone = ZoneInfo(canonical_time_zone(time_zone or load_effective_config(config).cfa.time_zone))
+        zone = ZoneInfo(canonical_time_zone(time_zone or instance.time_zone))
     except ValueError as error:
         fail(f"--time-zone: {error}")
-    target, client = parse_scope(scope), operator_client(config, cfa)
+    target, client = parse_scope(scope), operator_client(instance, cfa)
     request: dict[str, Any] = {
         "by": operator_name(by),
         "scope": target,
@@ -95,9 +89,9 @@ def add(
     request |= {"exclude": True} if exclude else {}
     try:
         if not anyway:
-            check_scope(target, client, load_effective_config(config))
+            check_scope(target, client, instance)
         if exclude and not repeat and _fits_ledger(target):
-            request["exclusion"] = _exclude_window(config, request, target)
+            request["exclusion"] = _exclude_window(instance, request, target)
         created = client.mute("maintenance", request)
     except ReplyLost as error:
         lines = [f"fivenines maintenance add: {error}"]
@@ -107,7 +101,7 @@ def add(
         fail("\n".join(lines))
     except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
         if request.get("exclusion") is not None:
-            _undo_exclusion(config, request["exclusion"], request["by"])
+            _undo_exclusion(instance, request["exclusion"], request["by"])
         fail(f"fivenines maintenance add: {error}")
     if as_json:
         print_json(created)
@@ -157,9 +151,10 @@ def expire(
 
     Example: fivenines maintenance expire m-1f2e3d4c
     """
+    instance = find_instance(config)
     with exit_on_error("maintenance expire"):
         try:
-            ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
+            ended = operator_client(instance, cfa).expire("maintenance", name, operator_name(by))
         except ReplyLost as error:
             fail(
                 f"fivenines maintenance expire: {error}\n"
@@ -167,16 +162,16 @@ def expire(
             )
     print_ended(name, ended, as_json=as_json)
     if ended["exclusion"] is not None:
-        _shorten_exclusion(config, ended, operator_name(by))
+        _shorten_exclusion(instance, ended, operator_name(by))
 
 
-def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[str, str]) -> int:
+def _exclude_window(instance: Instance, request: dict[str, Any], scope: dict[str, str]) -> int:
     """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
     start = float(request.get("starts_at", time.time()))
     end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
     where = _ledger_filter(scope)
     return _post_exclusion(
-        config, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
+        instance, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
     )
 
 
@@ -191,14 +186,14 @@ def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
     return filters or {"host": scope.get("router") or scope.get("node") or ""}
 
 
-def _post_exclusion(config: Path | None, by: str, reason: str, **fields: Any) -> int:
-    client = LedgerClient.from_config(load_effective_config(config))
+def _post_exclusion(instance: Instance, by: str, reason: str, **fields: Any) -> int:
+    client = LedgerClient(instance.ledger)
     return int(asyncio.run(client.post("/v1/exclusions", {"who": by, "reason": reason, **fields}))["id"])
 
 
-def _undo_exclusion(config: Path | None, exclusion_id: int, by: str) -> None:
+def _undo_exclusion(instance: Instance, exclusion_id: int, by: str) -> None:
     try:
-        _post_exclusion(config, by, "the maintenance was not announced after all", undoes=exclusion_id)
+        _post_exclusion(instance, by, "the maintenance was not announced after all", undoes=exclusion_id)
     except (CollectorUnreachable, LedgerRequestFailed) as error:
         typer.echo(f"exclusion {exclusion_id} is still there: {_undo_command(exclusion_id)} ({error})", err=True)
 
@@ -207,11 +202,11 @@ def _undo_command(exclusion_id: int) -> str:
     return f"fivenines ledger exclude --undo {exclusion_id} --reason 'no maintenance'"
 
 
-def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> None:
+def _shorten_exclusion(instance: Instance, ended: dict[str, Any], by: str) -> None:
     """Replace the exclusion of a window that was ended early with one that stops when the window really ended."""
     exclusion = ended["exclusion"]
     try:
-        _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=exclusion)
+        _post_exclusion(instance, by, f"maintenance {ended['id']} ended early", undoes=exclusion)
     except (CollectorUnreachable, LedgerRequestFailed) as error:
         remedy = f"To remove the whole exclusion: {_undo_command(exclusion)}"
         fail(f"Its exclusion {exclusion} in the ledger could not be shortened: {error}\n{remedy}", FINDING)
@@ -220,7 +215,7 @@ def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> N
         return
     reason = ended["comment"] or "maintenance"
     try:
-        _post_exclusion(config, by, reason, start=start, end=end, where=_ledger_filter(ended["scope"]))
+        _post_exclusion(instance, by, reason, start=start, end=end, where=_ledger_filter(ended["scope"]))
     except (CollectorUnreachable, LedgerRequestFailed) as error:
         passed = format_time_range(start, end)
         fail(f"Its exclusion {exclusion} was removed, but {passed} could not be excluded again: {error}", FINDING)

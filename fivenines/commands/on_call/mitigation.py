@@ -5,9 +5,10 @@ from typing import Any
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
+from fivenines.commands.shared.output import JsonOption, print_json
 
 
 def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
@@ -17,9 +18,9 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
 
     Example: fivenines mitigation
     """
-    cfa = load_effective_config(config).cfa
+    client = reading_client(find_instance(config))
     with exit_on_error("mitigation"):
-        response = AlarmEngineClient.from_config(cfa).mitigation()
+        response = client.mitigation()
     if as_json:
         return print_json(response)
     hooks = ", ".join(f"{hook['name']} (for a {hook['on']})" for hook in response["hooks"]) or "none"

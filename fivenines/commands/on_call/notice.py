@@ -7,16 +7,17 @@ import typer
 
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.on_call.publishing import print_readers
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
     CfaOption,
     escape_invalid_utf8,
-    operator_client,
     operator_name,
 )
+from fivenines.commands.shared.output import JsonOption, print_json
 from fivenines_core.model.formatting import local_time
 
 notice = typer.Typer(
@@ -39,7 +40,8 @@ def add(
     Example: fivenines notice add "Card payments are delayed." --service shop
     """
     with exit_on_error("notice add"):
-        client = operator_client(config, cfa)
+        instance = find_instance(config)
+        client = operator_client(instance, cfa)
         posted = client.post_notice(operator_name(by), escape_invalid_utf8(text), service or ())
     if as_json:
         print_json(posted)
@@ -61,12 +63,13 @@ def list_(
     Example: fivenines notice list
     """
     with exit_on_error("notice list"):
-        client = operator_client(config, cfa)
+        instance = find_instance(config)
+        client = operator_client(instance, cfa)
         if as_json:
             print_json(client.notices_json(everything=everything))
             return
         notices = client.notices(everything=everything)
-    zone = load_effective_config(config).cfa.time_zone
+    zone = instance.time_zone
     for each in notices:
         state = " (ended)" if each.ended_at else ""
         about = ", ".join(each.services) or "every page"
@@ -90,7 +93,7 @@ def end(
     Example: fivenines notice end n-1f2e3d4c
     """
     with exit_on_error("notice end"):
-        ended = operator_client(config, cfa).expire("notices", name, operator_name(by))
+        ended = operator_client(find_instance(config), cfa).expire("notices", name, operator_name(by))
     if as_json:
         print_json(ended)
     else:

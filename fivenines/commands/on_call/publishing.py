@@ -9,7 +9,7 @@ from dashboards.console.publishing import addressee_text, latest_update
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import escape_for_terminal
-from fivenines.commands.shared.options import fail
+from fivenines.commands.shared.output import fail
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status_pages import Addressee, PageLink
 

@@ -5,9 +5,10 @@ from zoneinfo import ZoneInfo
 
 import typer
 
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.name_checks import AnywayOption, check_scope
-from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, load_effective_config, print_json
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
@@ -18,13 +19,13 @@ from fivenines.commands.shared.options_operators import (
     ScopeOption,
     StartOption,
     escape_invalid_utf8,
-    operator_client,
     operator_name,
     parse_scope,
     parse_time_span,
     print_ended,
     print_mutes,
 )
+from fivenines.commands.shared.output import JsonOption, print_json
 from fivenines.commands.shared.times import format_time_range
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
@@ -63,13 +64,13 @@ def add(
         "severity": severity,
         "comment": escape_invalid_utf8(comment),
     }
-    settings = load_effective_config(config)
-    zone = ZoneInfo(settings.cfa.time_zone)
+    instance = find_instance(config)
+    zone = ZoneInfo(instance.time_zone)
     request |= parse_time_span(lasts, start, end, zone) | {"operations": [only] if only else []}
-    client = operator_client(config, cfa)
+    client = operator_client(instance, cfa)
     with exit_on_error("silence add"):
         if not anyway:
-            check_scope(request["scope"], client, settings)
+            check_scope(request["scope"], client, instance)
         created = client.mute("silences", request)
     if as_json:
         print_json(created)
@@ -109,5 +110,5 @@ def expire(
     Example: fivenines silence expire s-1f2e3d4c
     """
     with exit_on_error("silence expire"):
-        ended = operator_client(config, cfa).expire("silences", name, operator_name(by))
+        ended = operator_client(find_instance(config), cfa).expire("silences", name, operator_name(by))
     print_ended(name, ended, as_json=as_json)

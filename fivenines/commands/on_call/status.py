@@ -12,13 +12,13 @@ import typer
 from rich.console import Console, Group, RenderableType
 from rich.live import Live
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected, first_readable_token
-from fivenines.clients.running import find_running
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.overview import render_locations, render_overview, render_service_detail
 from fivenines.commands.display.part_views import parts_lines, render_part
 from fivenines.commands.display.views import render_status
 from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
-from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
@@ -92,12 +92,13 @@ def _service_and_part(name: str) -> tuple[str, str]:
 
 def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:
     """Return a client for the alarm engine, and the screen of all regions if there are several."""
-    if REGION.get() is None and (running := find_running(path)) and not running.is_demo:
-        return AlarmEngineClient(url or running.url, token=first_readable_token(map(Path, running.token_files))), None
+    instance = find_instance(path, warn_of_edit=False)
+    client = reading_client(instance, url)
+    if not instance.has_other_regions:
+        return client, None
     from fivenines.commands.shared.options import load_region_configs  # noqa: PLC0415 - slow
 
     configs = load_region_configs(path)
-    client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, url)
     return client, partial(definition_at(RENDER_DEMO_REGIONS), configs) if len(configs) > 1 else None
 
 

@@ -8,10 +8,11 @@ from zoneinfo import ZoneInfo
 import msgspec
 import typer
 
+from fivenines.commands.shared.config_options import ConfigOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, load_effective_config, print_json
-from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8, operator_client
-from fivenines.commands.shared.output import align_columns
+from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
+from fivenines.commands.shared.output import JsonOption, align_columns, fail, print_json
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_subscriptions import Subscriber
 
@@ -56,12 +57,13 @@ def list_(
 
     Example: fivenines subscribers list --page acme-7f3k
     """
+    instance = find_instance(config)
     with exit_on_error("subscribers"):
-        listed = operator_client(config, cfa).subscribers_json(page)
+        listed = operator_client(instance, cfa).subscribers_json(page)
     if as_json:
         print_json(listed)
     elif listed:
-        zone = ZoneInfo(load_effective_config(config).cfa.time_zone)
+        zone = ZoneInfo(instance.time_zone)
         typer.echo(_table(msgspec.convert(listed, list[Subscriber]), zone))
     else:
         typer.echo("No subscribers.")
@@ -80,7 +82,7 @@ def remove(
     Example: fivenines subscribers remove ann@acme.example
     """
     with exit_on_error("subscribers remove"):
-        removed = operator_client(config, cfa).remove_subscriber(address, page)
+        removed = operator_client(find_instance(config), cfa).remove_subscriber(address, page)
     if as_json:
         print_json(removed)
         return

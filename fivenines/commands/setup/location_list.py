@@ -7,8 +7,7 @@ import msgspec
 import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.shared.options import FINDING, fail, print_json
-from fivenines.commands.shared.output import align_columns
+from fivenines.commands.shared.output import FINDING, align_columns, fail, print_json
 from fivenines.config import Config
 from fivenines.embedded.resolved import read_resolved
 from fivenines_core.model.formatting import duration, join_names

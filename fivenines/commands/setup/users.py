@@ -7,10 +7,11 @@ from urllib.parse import urlsplit
 
 import typer
 
+from fivenines.commands.shared.config_options import ConfigOption
+from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, print_json, print_warnings
-from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8, operator_client
-from fivenines.commands.shared.output import align_columns
+from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
+from fivenines.commands.shared.output import JsonOption, align_columns, fail, print_json, print_warnings
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.plain_text import one_line
@@ -89,4 +90,4 @@ def _request(
     config: Path | None, url: str | None, method: str, name: str = "", fields: dict[str, Any] | None = None
 ) -> dict[str, Any]:
     with exit_on_error("users"):
-        return operator_client(config, url).users(method, name, fields)
+        return operator_client(find_instance(config), url).users(method, name, fields)

@@ -5,7 +5,6 @@ The names in a scope (``--scope key=pattern``) are looked up in the alarm engine
 the ledger, the collector's database of request counts.
 """
 
-import asyncio
 import contextlib
 import time
 from collections import defaultdict
@@ -20,9 +19,9 @@ import typer
 from cfa.incidents.incident import with_table_alias
 from cfa.incidents.silence import SCOPE_KEYS, patterns_in
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
-from fivenines.commands.shared.options import fail
-from fivenines.config import Config
+from fivenines.commands.shared.output import fail
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import OperationClass, Vantage
 
@@ -47,10 +46,10 @@ def suggest_names(value: str, names: Collection[str]) -> str:
     return f"{suggestion}There are: {', '.join(sorted(names)[:MAX_NAMES_SHOWN]) or 'none'}{more}."
 
 
-def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, settings: Config) -> None:
+def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, instance: Instance) -> None:
     """Exit with status 2 if a pattern in a silence or maintenance scope matches nothing the alarm engine knows."""
     try:
-        _check_patterns(scope, _known_names(client, settings), client)
+        _check_patterns(scope, _known_names(client, instance), client)
     except EngineUnreachable:  # a slow status request during an outage must not prevent a silence
         typer.echo("Warning: the names cannot be fetched, so the scope is not checked.", err=True)
 
@@ -102,21 +101,22 @@ def check_exclusion_filters(
 
 
 def _names_in_ledger(client: LedgerClient, key: str, start: float, end: float) -> set[str]:
+    import asyncio  # noqa: PLC0415 - slow to import, and `silence` does not need it
+
     params = {"start": f"{max(start, 0):.0f}", "end": f"{end:.0f}", "by": key}
     return {name for row in asyncio.run(client.get("/v1/intervals", params)) if (name := row["series"].get(key))}
 
 
-def _known_names(client: AlarmEngineClient, settings: Config) -> dict[str, set[str]]:
+def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set[str]]:
     """Return the known names for each scope key, from the alarm engine's status and from the configuration."""
-    status, canary = client.status(), settings.canary
+    status = client.status()
     scopes = [{"region": status.region}, *(row.scope for row in status.availability)]
     scopes += [{"zone": cell.zone, "endpoint": cell.endpoint, "operation": cell.operation} for cell in status.matrix]
     scopes += [{"zone": target.zone, target.role: target.target} for target in status.targets]
-    scopes += [{"endpoint": check.name, "service": check.service or ""} for check in canary.checks]
-    scopes += [{"service": name} for name in (*settings.services, *settings.cfa.inventory.services)]
-    scopes += [{"endpoint": endpoint.name} for endpoint in canary.endpoints]
+    scopes += [{"service": name} for name in instance.services]
+    scopes += [{"endpoint": name} for name in instance.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
-    known |= {key: set() for key in ALWAYS_LISTED} if status.matrix else {"zone": set(canary.zones)}
+    known |= {key: set() for key in ALWAYS_LISTED} if status.matrix else {"zone": set(instance.zones)}
     for scope in scopes:
         for key, name in with_table_alias(scope).items():
             if name:

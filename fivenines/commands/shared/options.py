@@ -1,9 +1,6 @@
 """Options and helpers shared by the commands: loading and checking the configuration (shell)."""
 
-import contextlib
 import socket
-from collections.abc import Iterable
-from functools import cache
 from pathlib import Path
 from typing import Annotated
 
@@ -12,7 +9,8 @@ import typer
 from collector.config.gateway import GatewayConfig
 from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
-from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json
+from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json, print_warnings
+from fivenines.commands.shared.unapplied_edit import warn_of_unapplied_edit
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.regions import is_witness, region_configs
@@ -30,6 +28,7 @@ __all__ = [
     "fail",
     "first_cause",
     "print_json",
+    "print_warnings",
 ]
 
 ListenOption = Annotated[
@@ -67,12 +66,6 @@ def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
     return without_wildcard(settings.url, name) if settings.url else listener_url(*address, tls=True, name=name)
 
 
-def print_warnings(warnings: Iterable[str]) -> None:
-    """Print warnings about the configuration on standard error."""
-    for warning in warnings:
-        typer.echo(f"warning: {warning}", err=True)
-
-
 def warn_of_unusable_checks(config: Config) -> None:
     """Print a warning for each check or table that lacks a file or a library here. The others run all the same."""
     from fivenines.embedded.config_files import check_problems, endpoint_problems  # noqa: PLC0415 - slow to import
@@ -81,9 +74,9 @@ def warn_of_unusable_checks(config: Config) -> None:
     print_warnings(f"a table cannot be probed: {problem}" for problem in endpoint_problems(config))
 
 
-def load_effective_config(path: Path | None) -> Config:
+def load_effective_config(path: Path | None, state_dir: Path | None = None) -> Config:
     """Return :func:`load_instance_config` for one region, with the values that ``fivenines up`` filled in."""
-    return next(iter(load_region_configs(path).values()))
+    return next(iter(load_region_configs(path, state_dir).values()))
 
 
 def load_instance_config(path: Path | None, state_dir: Path | None = None) -> Config:
@@ -92,24 +85,17 @@ def load_instance_config(path: Path | None, state_dir: Path | None = None) -> Co
         config = load_config_or_exit(path, state_dir)
         if not (running := find_running(path, config.state_dir)):  # it may come from a variable or an included file
             return config
-    with contextlib.suppress(OSError):
-        if Path(running.config_file).stat().st_mtime > Path(running.state_dir, RESOLVED).stat().st_mtime:
-            _warn_once(f"using the settings that are running; to apply {running.config_file}: fivenines config reload")
+    warn_of_unapplied_edit(running)
     return _load_running(running)
-
-
-@cache
-def _warn_once(warning: str) -> None:
-    print_warnings([warning])
 
 
 def _load_running(running: Running) -> Config:
     return load_config_or_exit(Path(running.state_dir, RESOLVED), purpose=NO_COMPONENT)
 
 
-def load_region_configs(path: Path | None) -> dict[str, Config]:
+def load_region_configs(path: Path | None, state_dir: Path | None = None) -> dict[str, Config]:
     """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
-    first, selected = load_instance_config(path), REGION.get()
+    first, selected = load_instance_config(path, state_dir), REGION.get()
     configs = region_configs(first)
     for name, config in configs.items():
         running = None if config is first else running_in(config.state_dir)

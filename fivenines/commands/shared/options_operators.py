@@ -9,11 +9,10 @@ from typing import Annotated, Literal
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.views import mute_text
-from fivenines.commands.shared.options import fail, load_effective_config, print_json
+from fivenines.commands.shared.connecting import find_instance, operator_client
+from fivenines.commands.shared.output import fail, print_json
 from fivenines.commands.shared.times import parse_duration_option, parse_planned_time
-from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
 CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")]
@@ -35,19 +34,6 @@ StartOption = Annotated[
 EndOption = Annotated[str | None, typer.Option("--end", help="The end, written like --start, instead of --for.")]
 AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
-
-
-def operator_client(config: Path | None, url: str | None) -> AlarmEngineClient:
-    """Return a client for the configured alarm engine, with the operator token if there is one."""
-    settings = load_effective_config(config).cfa
-    token_file = settings.operator_token_file
-    try:
-        token = secrets.read(token_file) if token_file is not None and token_file.exists() else None
-    except OSError as error:
-        fail(
-            f"Cannot read cfa.operator_token_file {token_file}: {error.strerror}. Run this as the user that runs the alarm engine."
-        )
-    return AlarmEngineClient.from_config(settings, url, token)
 
 
 def operator_name(by: str | None) -> str:
@@ -95,12 +81,13 @@ def print_mutes(
     kind: Literal["silences", "maintenance"], config: Path | None, url: str | None, *, everything: bool, as_json: bool
 ) -> None:
     """List the silences or the maintenance windows; with ``everything``, also those that have ended."""
-    client = operator_client(config, url)
+    instance = find_instance(config)
+    client = operator_client(instance, url)
     if as_json:
         print_json(client.mutes_json(kind, everything=everything))
     else:
         mutes = client.mutes(kind, everything=everything)
-        zone = load_effective_config(config).cfa.time_zone
+        zone = instance.time_zone
         typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
 
 

@@ -2,6 +2,7 @@
 
 import json
 import sys
+from collections.abc import Iterable
 from typing import Annotated, Any, NoReturn
 
 import typer
@@ -16,6 +17,12 @@ def fail(message: str, status: int = USAGE) -> NoReturn:
     """Print ``message`` on standard error and exit with ``status``."""
     typer.echo(message, err=True)
     raise typer.Exit(status)
+
+
+def print_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings about the configuration on standard error."""
+    for warning in warnings:
+        typer.echo(f"warning: {warning}", err=True)
 
 
 def first_cause(error: BaseException) -> BaseException:

@@ -4,9 +4,9 @@ import socket
 
 import pytest
 
-from cfa.config import CollectorTlsConfig
 from cfa.reports.generating import files
 from fivenines.clients import ledger
+from fivenines.clients.instance import LedgerAccess
 
 
 @pytest.fixture
@@ -18,7 +18,7 @@ def silent_url():
 async def test_a_collector_that_never_responds_is_reported_with_a_reason(silent_url, monkeypatch):
     monkeypatch.setattr(ledger, "TIMEOUT_SECONDS", 0.05)
     with pytest.raises(ledger.LedgerRequestFailed, match=r": no answer$"):
-        await ledger.LedgerClient(silent_url, None, CollectorTlsConfig()).get("/v1/status", {})
+        await ledger.LedgerClient(LedgerAccess(url=silent_url)).get("/v1/status", {})
 
 
 async def test_an_alarm_engine_that_never_responds_is_reported_with_a_reason(silent_url, monkeypatch):
