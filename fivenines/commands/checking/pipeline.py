@@ -17,10 +17,10 @@ from fivenines.commands.checking.check_table import check_tables
 from fivenines.commands.checking.junit import SKIPPED, Case, junit_xml
 from fivenines.commands.checking.preflight import PreflightResults
 from fivenines.commands.checking.probe_once import run_configured_checks
+from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
 from fivenines.commands.shared.options import ConfigOption, load_config_or_exit, print_warnings
 from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, align_columns, fail, print_json
 from fivenines.commands.shared.progress import spinner
-from fivenines.commands.shared.times import parse_duration_option
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.origin import NO_COMPONENT, Purpose
@@ -31,11 +31,9 @@ _UNFINISHED = Case("fivenines", "fivenines test", SETUP, "The command did not fi
 
 
 def run_tests(
-    services: Annotated[list[str] | None, typer.Argument(metavar="[SERVICE]...", help="Default: all.")] = None,
+    services: Annotated[list[str] | None, names_argument("SERVICE", "Default: all.")] = None,
     config: ConfigOption = None,
-    wait: Annotated[
-        str | None, typer.Option("--wait", metavar="DURATION", help="Repeat failing checks for up to this long.")
-    ] = None,
+    wait: Annotated[Duration | None, duration_option("--wait", "Repeat failing checks for up to this long.")] = None,
     junit: Annotated[Path | None, typer.Option("--junit", metavar="FILE", help="Also write JUnit XML.")] = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -46,7 +44,7 @@ def run_tests(
     Example: fivenines test shop --wait 2m --junit checks.xml
     """
     _write_junit(junit, [_UNFINISHED])  # an earlier run's report must not pass for this one's
-    wait_seconds = 0.0 if wait is None else parse_duration_option("--wait", wait)
+    wait_seconds = 0.0 if wait is None else wait.seconds()
     loaded, chosen, skipped = _load(config, services or ())
     print_warnings(loaded.origin.file_warnings)
     results = asyncio.run(run_until_passing(loaded, chosen, wait_seconds))

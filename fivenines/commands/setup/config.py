@@ -12,6 +12,7 @@ from fivenines.commands.checking.check_results import FAILS, SETUP
 from fivenines.commands.checking.preflight import PreflightResults, run_preflight
 from fivenines.commands.checking.running_settings import RunningSettings, compare_with_running
 from fivenines.commands.shared.config_options import StateDirOption
+from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.shared.options_operators import operator_name
 from fivenines.commands.shared.output import align_columns
@@ -43,10 +44,9 @@ AskOption = Annotated[
 ]
 FilesOption = Annotated[
     list[str] | None,
-    typer.Option(
+    names_option(
         "--files-of",
-        metavar="SECTION",
-        help="Check only the secrets, certificates and variables of this section, such as canary, or 'none' to skip them all. Repeatable.",
+        "Check only the secrets, certificates and variables of this section, such as canary, or 'none' to skip them all. Repeatable.",
     ),
 ]
 
@@ -69,7 +69,7 @@ def check(
 
     Example: fivenines config check --ask
     """
-    sections = [name.strip() for value in files_of or SECTIONS for name in value.split(",")]
+    sections = files_of or list(SECTIONS)
     if unknown := sorted({*sections} - {*SECTIONS, "none"}):
         fail(f"fivenines config check: --files-of takes none, {', '.join(SECTIONS)}; not {', '.join(unknown)}")
     path = config or default_file()

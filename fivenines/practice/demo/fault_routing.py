@@ -99,8 +99,8 @@ def _check_targets(fault: Fault, config: Config, topology: Topology) -> None:
     for field, names in known.items():
         target = getattr(fault, field)
         if target is not None and target not in names:
-            raise FaultRefused(f"there is no {field} '{target}'; there is: {', '.join(sorted(names))}")
+            raise FaultRefused(f"there is no {field} '{target}'; choose from: {', '.join(sorted(names))}")
     components = hosts | {name for zone in topology.zones for name in zone.components}
     for target in (fault.source, fault.target):
         if isinstance(target, str) and target not in components:
-            raise FaultRefused(f"there is no component '{target}'; there is: {', '.join(sorted(components))}")
+            raise FaultRefused(f"there is no component '{target}'; choose from: {', '.join(sorted(components))}")

@@ -44,7 +44,7 @@ class RegionFaults:
 
     def _client(self, region: str) -> ControlClient:
         if region not in self._clients:
-            raise ControlError(f"there is no region '{region}'; there is: {', '.join(self._clients)}")
+            raise ControlError(f"there is no region '{region}'; choose from: {', '.join(self._clients)}")
         return self._clients[region]
 
     def _with_region_prefix(self, region: str, response: dict[str, Any]) -> dict[str, Any]:

@@ -57,7 +57,7 @@ def test_each_fault_goes_to_the_component_that_applies_it(fault: dict[str, objec
 @pytest.mark.parametrize(
     ("fault", "reason"),
     [
-        ({"kind": "power_off", "zone": "az9"}, "there is no zone 'az9'; there is: az1, az2, az3"),
+        ({"kind": "power_off", "zone": "az9"}, "there is no zone 'az9'; choose from: az1, az2, az3"),
         ({"kind": "crash", "node": "az1-node-7"}, "there is no node"),
         ({"kind": "delay", "from": "az1-router-1", "to": "mars", "ms": 5}, "there is no component 'mars'"),
         ({"kind": "dns", "endpoint": "ftp", "answer": "empty"}, "there is no endpoint 'ftp'"),
