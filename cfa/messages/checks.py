@@ -266,10 +266,26 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
         address = _shared_address(failing)
         yield f"check {address}, which they share" if address else "check what these services have in common"
     else:
+        if _fails_only_over_ipv6(situation.inventory, first):
+            yield "repair IPv6, or set ip: 4 to watch only IPv4"  # a page shows only the first step
         yield step
         if first.healthy_addresses and first.checks:
             place = first.scope.get("zone") or first.scope.get("router") or "the failing addresses"
             yield f"take {place} out of the load balancer or DNS meanwhile"
+
+
+def _fails_only_over_ipv6(inventory: Inventory, part: AffectedService) -> bool:
+    """Return whether a name's IPv6 address fails while only its IPv4 addresses work."""
+    service = inventory.services.get(part.service)
+    if service is None or any(check.addresses for check in service.checks.values()):
+        return False  # ``ip`` does not choose among addresses that are written in the file
+    if part.address is None or not _is_ipv6(part.address):
+        return False
+    return bool(part.healthy_addresses) and not any(map(_is_ipv6, part.healthy_addresses))
+
+
+def _is_ipv6(address: str) -> bool:
+    return address.count(":") > 1  # one colon may stand before a port
 
 
 def _describe_location(

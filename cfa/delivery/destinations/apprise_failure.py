@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.private_ca import private_ca_advice
 from cfa.delivery.destinations.refusal import describe, refusal
 
 _STATUS = re.compile(r"error=(\d{3})")
@@ -38,7 +39,8 @@ def failure_from_log(service: str, warnings: Sequence[str], details: Sequence[st
         return refusal(status, describe(response, url), wait_seconds, service=service)
     for line in details:
         if line.startswith("Socket Exception") and (error := _NETWORK_ERROR.search(line)):
-            return DeliveryFailed(f"{service}: {describe(error[0].strip(), url)}")
+            advice = private_ca_advice(line, "the variable SSL_CERT_FILE")  # this kind has no ca_file
+            return DeliveryFailed(f"{service}: {describe(error[0].strip(), url)}{advice}")
     # With neither an HTTP status nor a network error, the first warning and the response have to serve as the cause.
     first_warning = warnings[0] if warnings else ""
     cause = describe(f"{first_warning} {response}".strip(), url)

@@ -13,6 +13,7 @@ import msgspec
 
 from cfa.config.destinations import Access, checked_url
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.private_ca import private_ca_advice
 from cfa.delivery.destinations.refusal import describe, refusal
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
@@ -100,7 +101,7 @@ class JsonPoster:
         except aiohttp.ClientResponseError as error:  # from a proxy, whose URL may hold a password
             raise DeliveryFailed(f"HTTP {error.status} {error.message}") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
-            raise DeliveryFailed(self._describe_error(error)) from None
+            raise DeliveryFailed(self._describe_error(error) + private_ca_advice(str(error))) from None
 
     def _auth_headers(self) -> dict[str, str]:
         access = self._access

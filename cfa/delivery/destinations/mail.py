@@ -31,6 +31,7 @@ from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headl
 from cfa.delivery.destinations.mail_greeting import greeting, machine_name
 from cfa.delivery.destinations.mail_html import mail_html
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.private_ca import private_ca_advice
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
@@ -161,7 +162,8 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
         text = f"SMTP {error.code} {error.message}"
         raise DeliveryFailed(text, permanent=500 <= error.code < 600) from None
     except (aiosmtplib.SMTPException, OSError) as error:
-        raise DeliveryFailed(str(error) or type(error).__name__) from None
+        text = str(error) or type(error).__name__
+        raise DeliveryFailed(text + private_ca_advice(text)) from None
     return {name: (response.code, response.message) for name, response in refused.items()}
 
 
