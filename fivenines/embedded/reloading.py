@@ -167,7 +167,9 @@ class Reloader:
             if new_config.joined_locations != self.config.joined_locations:  # these are applied without a reload
                 new_config = new_config.with_joined_locations(self.config.joined_locations)
             keys, _, problems = self._find_change(runner, new_config, old, runner.resolve(new_config))
-            keys = edited_keys(self.config, new_config, keys) or keys
+            # A component may have started from the settings that ``up`` saved, whose text differs throughout.
+            if self.config.origin.tree.file == new_config.origin.tree.file:
+                keys = edited_keys(self.config, new_config, keys) or keys
         except Exception as error:  # noqa: BLE001 -- a reload would be rejected for any error too
             keys = []
             problems = _error_message(error).splitlines()
