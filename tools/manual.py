@@ -14,8 +14,10 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
 CODE_OR_LINK = re.compile(r"(?P<ticks>`+).*?(?P=ticks)|\[(?P<text>[^]]*)\]\((?P<path>[^):#\s]+)(#[^)]*)?\)", re.DOTALL)
+STYLE = Path(__file__).with_name("manual.css")
 SETTINGS = {
     "site_name": "fivenines",
+    "extra_css": [STYLE.name],
     "theme": {"font": False, "features": ["content.code.copy", "navigation.sections", "navigation.tabs"]},
     "markdown_extensions": [
         "pymdownx.superfences",
@@ -50,6 +52,7 @@ def menu(index: str, mark: str = "##") -> list[Any]:
 def main(folder: Path) -> None:
     """Write the pages and the configuration into a new folder."""
     shutil.copytree(DOCS, folder / "docs")
+    shutil.copy(STYLE, folder / "docs")
     for page in DOCS.rglob("*.md"):
         copy = folder / page.relative_to(ROOT)
         copy.write_text(CODE_OR_LINK.sub(partial(relink, page, copy), page.read_text("utf-8")), "utf-8")
