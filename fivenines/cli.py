@@ -4,10 +4,12 @@ Exit status: 0 for success, 1 if the command found a problem (such as an open in
 unreachable component.
 """
 
+from importlib.util import find_spec
 from typing import Annotated, Any, cast
 
 import typer
 
+from fivenines.commands.shared.command_summaries import SUMMARIES
 from fivenines.commands.shared.command_table import (
     COMMANDS,
     JOINED_COMMANDS,
@@ -47,6 +49,9 @@ class _RootGroup(NoRepeatedOptionsGroup):
                 formatter.write_dl([(name.ljust(width), self._summary(name)) for name in section if " " not in name])
 
     def _summary(self, name: str) -> str:
+        if find_spec("numpy"):
+            return SUMMARIES[name]
+        # The image for canaries lacks numpy and other libraries. Only an import shows which commands need them.
         try:
             return self.commands[name].get_short_help_str(limit=200)
         except ModuleNotFoundError as error:

@@ -14,10 +14,10 @@ from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.comparison import GateFinding, VersionComparison
 from cfa.deployments.gate.evidence import CONFIDENCE, failure_ratio_bound
 from cfa.deployments.gate.rollout import Rollout, Sources, infer_rollout
+from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE, percent
 from cfa.statistics.versions import CANARIES, SLOT_SECONDS, SLOTS, UNNAMED, no_counts, oldest_slot
 
-BAKE_SECONDS, MAX_BAKE_SECONDS = 120.0, 1200.0
-TOLERANCE = 0.05
+MAX_BAKE_SECONDS = 1200.0
 STALE_SECONDS = 30.0
 
 Decision = Literal["promote", "hold", "roll_back"]
@@ -166,8 +166,3 @@ def _describe_finding(finding: GateFinding) -> str:
     problem = "requests fail" if finding.limit_ms is None else f"responses take over {finding.limit_ms:g} ms"
     unnamed = f" ({finding.unnamed} named no version)" if finding.unnamed else ""
     return f"{finding.source} saw {finding.bad} of {finding.total} {problem}{unnamed}"
-
-
-def percent(ratio: float) -> str:
-    """Format a ratio like ``4.31 %``."""
-    return f"{100 * ratio:.3g} %"

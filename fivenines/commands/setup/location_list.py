@@ -1,15 +1,19 @@
-"""Print the locations as the alarm engine sees them, or the registry alone if it does not run (shell)."""
+"""The command ``fivenines locations``: list the locations as the alarm engine sees them (shell)."""
 
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import msgspec
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
-from fivenines.commands.shared.output import FINDING, align_columns, fail, print_json
-from fivenines.config import Config
-from fivenines.embedded.resolved import read_resolved
+from collector.gateway.folder import GatewayFolder
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.clients.instance import Instance
+from fivenines.commands.shared.config_options import ConfigOption, StateDirOption
+from fivenines.commands.shared.connecting import find_instance, reading_client
+from fivenines.commands.shared.options_operators import CfaOption
+from fivenines.commands.shared.output import FINDING, JsonOption, align_columns, fail, print_json
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.fleet import Fleet, LocationStatus
@@ -17,35 +21,71 @@ from fivenines_core.wire.fleet import Fleet, LocationStatus
 _HEADINGS = ("LOCATION", "STATE", "LAST SEEN", "VERSION", "HOSTS", "CHECKS", "UP TO DATE")
 
 
-def read_fleet(config: Config, url: str | None = None) -> Fleet:
+app = typer.Typer()
+
+
+@app.callback(invoke_without_command=True)
+def locations(
+    context: typer.Context,
+    config: ConfigOption = None,
+    state_dir: StateDirOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """List, add or remove the locations that probe your services.
+
+    The list shows when each was last seen, what it runs, and its problems. Exit status 1 if a location is not healthy
+    or a check runs nowhere; 2 if the alarm engine cannot be reached.
+
+    Example: fivenines locations
+    """
+    if context.invoked_subcommand is None:
+        _list_locations(config, state_dir, cfa, as_json=as_json)
+    elif config or state_dir or as_json or cfa:
+        fail(f"Write the options after the command: fivenines locations {context.invoked_subcommand} NAME --OPTION")
+
+
+def read_fleet(instance: Instance, url: str | None = None) -> Fleet:
     """Return the view of the alarm engine, or in a pair that of the active one. Raises ``EngineUnreachable``."""
-    settings = read_resolved(config).cfa
-    urls = [url, settings.pair.peer] if settings.pair and not url else [url]
+    urls = [url, instance.peer_url] if instance.peer_url and not url else [url]
     errors = []
     for candidate in urls:
         try:
-            return AlarmEngineClient.from_config(settings, candidate).locations()
+            return reading_client(instance, candidate).locations()
         except (EngineUnreachable, RequestRejected, msgspec.ValidationError) as error:
             errors.append(error)
     raise EngineUnreachable(str(errors[0]))
 
 
-def list_locations(config: Config, url: str | None, *, as_json: bool) -> None:
+def _list_locations(path: Path | None, state_dir: Path | None, url: str | None, *, as_json: bool) -> None:
     """Print the locations, and exit with the status of ``fivenines locations``."""
+    instance = find_instance(path, state_dir)
+    folder = GatewayFolder(instance.gateway_folder)
+    joined = () if url else _joined_locations(folder)
     try:
-        fleet = _with_new_locations(read_fleet(config, url), () if url else config.cfa.inventory.joined)
+        fleet = _with_new_locations(read_fleet(instance, url), joined)
     except EngineUnreachable as error:
-        _print_configured(config, as_json=as_json)
+        _print_configured(path, state_dir, as_json=as_json)
         fail(f"Their state is unknown. {error}")
     if as_json:
         print_json(msgspec.to_builtins(fleet))
     else:
         typer.echo("\n".join(fleet_lines(fleet)))
-    if not url and config.cfa.inventory.joined and not config.gateway_folder.is_listening():
-        address = config.gateway_folder.last_address() or config.gateway.address
+    if joined and not folder.is_listening():
+        address = folder.last_address() or instance.gateway_address
         typer.echo(f"Nothing listens for canaries here. Start the centre: fivenines up --listen {address}", err=True)
     if fleet.unwatched or any(location.state != "ok" for location in fleet.locations):
         raise typer.Exit(FINDING)
+
+
+def _joined_locations(folder: GatewayFolder) -> tuple[str, ...]:
+    """Return the names in the registry, if there is one that this user may read. Exit if it is damaged."""
+    try:
+        return folder.read_registry().names
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return ()
+    except OSError as error:
+        fail(str(error))
 
 
 def _with_new_locations(fleet: Fleet, joined: tuple[str, ...]) -> Fleet:
@@ -55,7 +95,10 @@ def _with_new_locations(fleet: Fleet, joined: tuple[str, ...]) -> Fleet:
     return msgspec.structs.replace(fleet, locations=(*fleet.locations, *new))
 
 
-def _print_configured(config: Config, *, as_json: bool) -> None:
+def _print_configured(path: Path | None, state_dir: Path | None, *, as_json: bool) -> None:
+    from fivenines.commands.shared.options import load_instance_config  # noqa: PLC0415 - slow to import
+
+    config = load_instance_config(path, state_dir)
     inventory = config.cfa.inventory
     names = inventory.locations if config.services else inventory.joined
     if as_json:

@@ -1,4 +1,4 @@
-"""The commands ``fivenines locations``, ``locations add`` and ``locations remove`` (shell)."""
+"""The commands ``fivenines locations add`` and ``locations remove`` (shell)."""
 
 import contextlib
 import secrets
@@ -14,7 +14,6 @@ from collector.gateway.declared import declared_names
 from collector.gateway.folder import write_private
 from collector.gateway.registry import Registry, name_problem
 from fivenines.clients.running import find_running
-from fivenines.commands.setup.location_list import list_locations
 from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import (
     ConfigOption,
@@ -25,7 +24,6 @@ from fivenines.commands.shared.options import (
     print_warnings,
     public_url,
 )
-from fivenines.commands.shared.options_operators import CfaOption
 from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.services import OWN_LOCATION
 from fivenines.embedded.resolved import FOR_COMMANDS
@@ -33,32 +31,9 @@ from fivenines_core.model.join_token import JoinToken
 
 SECRET_BYTES = 24
 
-app = typer.Typer()
 NameArgument = Annotated[str, typer.Argument(metavar="NAME", help="The location's name, such as az1 or frankfurt.")]
 
 
-@app.callback(invoke_without_command=True)
-def locations(
-    context: typer.Context,
-    config: ConfigOption = None,
-    state_dir: StateDirOption = None,
-    as_json: JsonOption = False,
-    cfa: CfaOption = None,
-) -> None:
-    """List, add or remove the locations that probe your services.
-
-    The list shows when each was last seen, what it runs, and its problems. Exit status 1 if a location is not healthy
-    or a check runs nowhere; 2 if the alarm engine cannot be reached.
-
-    Example: fivenines locations
-    """
-    if context.invoked_subcommand is None:
-        list_locations(load_instance_config(config, state_dir), cfa, as_json=as_json)
-    elif config or state_dir or as_json or cfa:
-        fail(f"Write the options after the command: fivenines locations {context.invoked_subcommand} NAME --OPTION")
-
-
-@app.command()
 def add(
     name: NameArgument,
     replace: Annotated[
@@ -168,7 +143,6 @@ def _write_token(file: Path, token: JoinToken) -> None:
         fail(f"Cannot write {file}: {error.strerror}.")
 
 
-@app.command()
 def remove(
     name: NameArgument, config: ConfigOption = None, state_dir: StateDirOption = None, as_json: JsonOption = False
 ) -> None:

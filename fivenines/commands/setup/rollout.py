@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 
 from fivenines.clients.alarm_engine import EngineUnreachable
+from fivenines.clients.instance import Instance
 from fivenines.commands.setup.location_list import read_fleet
 from fivenines.config import ConfigError, load
 from fivenines.embedded.resolved import FOR_COMMANDS, read_resolved
@@ -47,11 +48,13 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
     has_others = len(inventory.locations) > 1 if "cfa" in processes else bool(inventory.joined)
     if not has_others or {"up", "cfa", "gateway"}.isdisjoint(processes):
         return None
-    digests = read_resolved(config).cfa.inventory.digests if config.cfa.pair else None
+    resolved = read_resolved(config)
+    instance = Instance.from_config(resolved)
+    digests = resolved.cfa.inventory.digests if config.cfa.pair else None
     deadline = time.monotonic() + WAIT_SECONDS
     while True:
         try:
-            fleet = read_fleet(config)
+            fleet = read_fleet(instance)
         except EngineUnreachable as error:
             rollout, settled = Rollout(error=str(error)), False
         else:

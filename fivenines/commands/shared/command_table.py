@@ -5,14 +5,16 @@ Importing all of them takes a second and 70 MB, which a canary that runs for mon
 
 import itertools
 import os
+from collections import ChainMap
 from collections.abc import Iterator, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import typer
 import typer.main
 
+from fivenines.commands.shared.plain_help import use_plain_help
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 
 SECTIONS = {
@@ -21,7 +23,9 @@ SECTIONS = {
         "watch": "commands.running.watch:watch",
         "test": "commands.checking.pipeline:run_tests",
         "import": "commands.setup.importing:import_checks",
-        "locations": "commands.setup.locations:app",
+        "locations": "commands.setup.location_list:app",
+        "locations add": "commands.setup.locations:add",
+        "locations remove": "commands.setup.locations:remove",
         "users": "commands.setup.users:app",
         "join": "commands.running.join:join",
         "health": "commands.running.health:health",
@@ -52,7 +56,10 @@ SECTIONS = {
     },
     "Demo, drills and DynamoDB": {
         "demo": "practice.commands.demo:demo",
-        "drill": "practice.commands.drill:app",
+        "drill": "practice.commands.drill_group:app",
+        "drill page": "commands.on_call.fire_drill:page",
+        "drill list": "practice.commands.drill:list_",
+        "drill run": "practice.commands.drill:run_",
         "fault": "practice.commands.fault:app",
         "tables": "practice.commands.tables:tables",
         "endpoints": "practice.commands.endpoints:endpoints",
@@ -96,7 +103,7 @@ def is_for_joined_canary(arguments: Sequence[str]) -> bool:
 
 
 class LazyCommands(Mapping[str, Any]):
-    """The top-level commands by name, each built when it is first looked up."""
+    """The commands of one group by name, each built when it is first looked up."""
 
     def __init__(self, places: Mapping[str, str]) -> None:
         self._places = places
@@ -107,12 +114,14 @@ class LazyCommands(Mapping[str, Any]):
             if name not in list(self):
                 raise KeyError(name)
             command = build_command(name, self._places[name])
-            for words, place in self._places.items():
-                group, _, subcommand = words.partition(" ")
-                if group == name and subcommand:
-                    command.add_command(build_command(subcommand, place))
+            if added := self._places_under(name):
+                command.commands = ChainMap(cast("dict[str, Any]", LazyCommands(added)), command.commands)
             self._built[name] = command
         return self._built[name]
+
+    def _places_under(self, group: str) -> dict[str, str]:
+        prefix = f"{group} "
+        return {words.removeprefix(prefix): place for words, place in self._places.items() if words.startswith(prefix)}
 
     def __iter__(self) -> Iterator[str]:
         return (name for name in self._places if " " not in name)
@@ -129,7 +138,9 @@ def build_command(name: str, place: str) -> Any:
         parent.add_typer(definition, name=name)
     else:
         parent.command(name)(definition)
-    return typer.main.get_group(parent).commands[name]
+    command = typer.main.get_group(parent).commands[name]
+    use_plain_help(command)
+    return command
 
 
 def definition_at(place: str) -> Any:

@@ -1,0 +1,43 @@
+"""The first sentence of each command's help, so that ``fivenines --help`` imports no command (pure).
+
+A test compares these with the commands.
+"""
+
+SUMMARIES = {
+    "up": "Start monitoring the services in fivenines.yaml.",
+    "watch": "Add URLs to fivenines.yaml and start monitoring them.",
+    "test": "Run the checks once, without recording or notifying.",
+    "import": "Add the checks of Gatus, blackbox_exporter, Upptime, Uptime Kuma or a list of URLs to fivenines.yaml.",
+    "locations": "List, add or remove the locations that probe your services.",
+    "users": "List, add or remove the people who sign in to the console.",
+    "join": "Probe from this machine for a centre, which sends the checks.",
+    "health": "Check that fivenines itself runs here and responds.",
+    "config": "Check or reload the configuration file, or print its schema.",
+    "backup": "Save the state and the configuration in one verified archive, also while fivenines runs.",
+    "restore": "Verify a backup and restore it here.",
+    "status": "Show the live status of all services, worst first.",
+    "incidents": "List, show, acknowledge, annotate or resolve incidents, or post a public update.",
+    "silence": "Mute notifications about known problems.",
+    "maintenance": "Schedule and manage maintenance windows.",
+    "notice": "Post notices on the status page, without an incident.",
+    "subscribers": "List or remove the people who get a status page's updates by mail.",
+    "mitigation": "Show the automatic actions taken against incidents.",
+    "gate": "Decide whether to promote, hold or roll back a deployment.",
+    "report": "Write an availability report for a week, a month or a day.",
+    "trends": "Show how each service has done week by week, and what to change.",
+    "ledger": "Verify, query and adjust the recorded request counts.",
+    "backtest": "Replay recorded results to test alarm settings.",
+    "dashboards": "Generate, check and upload Grafana dashboards.",
+    "rules": "Generate and check Prometheus recording and alert rules.",
+    "demo": "Run a demo database and monitor it, to try out drills.",
+    "drill": "Rehearse outages and check that they page.",
+    "fault": "Inject faults into the bundled demo store.",
+    "tables": "Show availability and error budget per DynamoDB table.",
+    "endpoints": "Show the bundled store's addresses and credentials.",
+    "canary": "Run the canaries, which probe your services.",
+    "collector": "Run the collector, which stores the results.",
+    "gateway": "Run the gateway, which joined canaries dial.",
+    "cfa": "Run the alarm engine, which opens incidents and pages.",
+    "console": "Run the web console.",
+    "cluster": "Run or restore the bundled DynamoDB-compatible store.",
+}
