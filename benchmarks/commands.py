@@ -79,7 +79,7 @@ def started(source: Path, folder: Path) -> Iterator[Release]:
     healthy = f"tcp://127.0.0.1:{ports['console']['port']}"
     services = {f"service-{number}": healthy for number in range(HEALTHY_SERVICES)}
     config = {
-        "services": services | {"down": f"http://127.0.0.1:{free_port()}/"},
+        "services": services | {"down": {"url": f"http://127.0.0.1:{free_port()}/", "page_after": "5s"}},
         "state_dir": str(folder / ".fivenines"),
         "canary": {"admin_ports": {"local": free_port()}},
         **ports,

@@ -14,7 +14,10 @@ def main() -> None:
     gc.freeze()
     gc.set_threshold(20_000, 20, 50)  # by default, collections take a quarter of the time to load a large file
     gc.enable()
-    app()
+    try:
+        app()
+    finally:
+        gc.freeze()  # or Python searches all imported objects for garbage as it exits
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-"""`up` and `status` import only what they need, and `status` finds a running `up` without loading its file."""
+"""Commands import only what they need, and find a running `up` without loading its file."""
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -13,6 +14,34 @@ from fivenines.embedded.in_process import PROGRAMS
 from fivenines.embedded.preflight import lock_state_dir
 from fivenines.embedded.resolved import save
 from fivenines.embedded.wiring import resolve_monitoring
+from tests.ports import free_port
+
+QUICK_COMMANDS = (
+    "status",
+    "incidents",
+    "incidents ack i-1 --team web",
+    "silence list",
+    "silence add --scope service=shop --for 1h",
+    "maintenance add --scope service=shop --for 1h",
+    "notice list",
+    "subscribers",
+    "users",
+    "gate --since 5m",
+    "mitigation",
+    "drill page",
+)
+RUN_COMMANDS = """
+import sys
+from typer.testing import CliRunner
+from fivenines.cli import app
+
+for command in ("--help", "locations --json=yes"):  # the second imports the command, and stops there
+    CliRunner().invoke(app, command, catch_exceptions=False)
+for command in sys.argv[1:]:
+    output = CliRunner().invoke(app, command, catch_exceptions=False).output
+    assert "Cannot reach the alarm engine" in output, (command, output)
+print(*sys.modules)
+"""
 
 
 def imported_by(*modules):
@@ -22,6 +51,19 @@ def imported_by(*modules):
 
 def test_status_imports_neither_the_configuration_nor_a_server() -> None:
     assert not imported_by("fivenines.commands.on_call.status") & {"pydantic", "yaml", "aiohttp", "numpy", "asyncio"}
+
+
+def test_commands_that_talk_to_a_running_up_do_not_import_the_configuration(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("fivenines.yaml").write_text(f"services: {{shop: 'http://127.0.0.1:1/'}}\ncfa: {{port: {free_port()}}}")
+    config = load(None)
+    command = [sys.executable, "-c", RUN_COMMANDS, *QUICK_COMMANDS]
+    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2]), "USER": "ann"}
+    with lock_state_dir(config.state_dir, ""):
+        save(config.state_dir, config, resolve_monitoring(config, config.state_dir.resolve()))
+        imported = set(subprocess.check_output(command, env=environment, text=True, timeout=120).split())
+    # pydantic is missing here because typer imports it.
+    assert not imported & {"fivenines.config", "fivenines_core.model.settings", "yaml", "aiohttp", "numpy"}
 
 
 @pytest.mark.slow
