@@ -3,11 +3,13 @@
 import datetime as dt
 import time
 from typing import Annotated, Any
+from zoneinfo import ZoneInfo
 
 import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.clients.instance import Instance
+from fivenines.commands.display.views import format_timestamp
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
@@ -61,12 +63,16 @@ def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]
 
 def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], instance: Instance) -> list[str]:
     upcoming = response["next_at"]
-    planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_utc(upcoming)}"
+    planned = (
+        "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_time(upcoming, instance.time_zone)}"
+    )
     lines = [f"{planned}; a page must arrive within {response['objective_seconds']:g} s"]
     for drill in drills:
-        verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
+        verdict = {True: "in time", False: "LATE", None: "no verdict"}[drill["passed"]]
         scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
-        lines.append(f"{_format_utc(drill['began_at'])}  {verdict:<10} {scope}{_format_acknowledgement(drill)}")
+        lines.append(
+            f"{_format_time(drill['began_at'], instance.time_zone)}  {verdict:<10} {scope}{_format_acknowledgement(drill)}"
+        )
         lines += [f"    {_format_destination(destination, instance)}" for destination in drill["destinations"]]
     return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
 
@@ -85,5 +91,5 @@ def _format_acknowledgement(drill: dict[str, Any]) -> str:
     return f"; {drill['acknowledged_by']} answered after {drill['acknowledged_at'] - drill['began_at']:.0f} s"
 
 
-def _format_utc(at: float) -> str:
-    return dt.datetime.fromtimestamp(at, tz=dt.UTC).strftime("%a %Y-%m-%d %H:%M:%SZ")
+def _format_time(at: float, zone: str) -> str:
+    return f"{dt.datetime.fromtimestamp(at, ZoneInfo(zone)):%a} {format_timestamp(at, zone)}"

@@ -3,9 +3,10 @@
 The alarm engine makes the decision; this command turns it into an exit status for deployment pipelines.
 """
 
-import contextlib
 import time
+from datetime import datetime
 from typing import Annotated, Any
+from zoneinfo import ZoneInfo
 
 import typer
 
@@ -14,17 +15,16 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable,
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
 from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
 from fivenines.commands.shared.output import JsonOption, fail, print_json
-from fivenines.commands.shared.times import parse_duration_option, parse_time_option
-from fivenines_core.io.quantities import parse_duration
+from fivenines.commands.shared.times import format_time
 
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
 TIMEOUT_SECONDS = 30.0
 """Long enough that a pipeline does not roll back because the alarm engine was briefly busy."""
-MIN_EPOCH_SECONDS = 1e9
-"""A smaller ``--since`` is not a Unix time, but a duration that lacks its unit."""
+DEFAULT_BAKE = Duration("--bake", f"{BAKE_SECONDS:g}s")
 
 
 def gate(
@@ -33,15 +33,21 @@ def gate(
         str, typer.Option("--service", help="The service. Default: the only one, or else the bundled store.")
     ] = "",
     since: Annotated[
-        str | None,
-        typer.Option("--since", help="When the deployment began: a UTC time, seconds since 1970, 5m (ago) or now."),
+        Time | None,
+        time_option(
+            "--since",
+            "When the deployment began: 5m (ago), now, seconds since 1970, or a time such as 14:30 in time_zone. A date without a zone is UTC.",
+            dates_are_utc=True,
+            may_be_age=True,
+        ),
     ] = None,
     wait: Annotated[
-        str, typer.Option("--wait", help="Keep checking for up to this long while the decision is hold, e.g. 10m.")
-    ] = "",
+        Duration | None,
+        duration_option("--wait", "Keep checking for up to this long while the decision is hold, e.g. 10m."),
+    ] = None,
     bake: Annotated[
-        str, typer.Option("--bake", help="Observe the version for at least this long before promoting it.")
-    ] = f"{BAKE_SECONDS:g}s",
+        Duration, duration_option("--bake", "Observe the version for at least this long before promoting it.")
+    ] = DEFAULT_BAKE,
     tolerance: Annotated[
         str, typer.Option("--tolerance", help="Promote only once a failure rate this high is ruled out.")
     ] = f"{TOLERANCE:.0%}",
@@ -61,16 +67,17 @@ def gate(
         fail("fivenines gate: pass --version VERSION, or --since TIME for a service that reports no version")
     query = {
         "service": escape_invalid_utf8(service),
-        "bake": parse_duration_option("--bake", bake),
+        "bake": bake.seconds(),
         "tolerance": _parse_ratio(tolerance),
     }
     if version is not None:
         query["version"] = escape_invalid_utf8(version)
+    instance = find_instance(config)
     if since is not None:
-        query["since"] = _parse_since(since)
-    client = reading_client(find_instance(config), cfa, timeout_seconds=TIMEOUT_SECONDS)
+        query["since"] = _parse_since(since, ZoneInfo(instance.time_zone))
+    client = reading_client(instance, cfa, timeout_seconds=TIMEOUT_SECONDS)
     with exit_on_error("gate"):
-        response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
+        response = _wait_for_decision(client, query, wait.seconds() if wait else 0.0)
     _print_decision(response, as_json)
     raise typer.Exit(EXIT_STATUS[response["decision"]])
 
@@ -97,16 +104,10 @@ def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds
     return response
 
 
-def _parse_since(text: str) -> float:
-    if text.strip().lower() == "now":
-        return time.time()
-    with contextlib.suppress(ValueError):
-        return float(text) if float(text) >= MIN_EPOCH_SECONDS else time.time() - parse_duration_option("--since", text)
-    with contextlib.suppress(ValueError):
-        return time.time() - parse_duration(text.removesuffix(" ago"))
-    at = parse_time_option("--since", text)
+def _parse_since(since: Time, zone: ZoneInfo) -> float:
+    at = since.read(datetime.now(zone)).timestamp()
     if at > time.time() + 60:
-        fail(f"--since: {text} is in the future. A time without a zone is UTC.")
+        fail(f"--since: {since.text!r} is in the future, at {format_time(at, zone)}")
     return at
 
 
@@ -115,7 +116,7 @@ def _parse_ratio(text: str) -> float:
     try:
         return float(number[:-1]) / 100 if number.endswith("%") else float(number)
     except ValueError:
-        fail(f"--tolerance: {text!r} is no share; write 1% or 0.01")
+        fail(f"--tolerance: {text!r} is not a percentage or a ratio; write 1% or 0.01")
 
 
 def _format_evidence(evidence: dict[str, Any]) -> str:

@@ -1,6 +1,7 @@
 """The command ``fivenines incidents``: list, show, acknowledge, annotate, publish and resolve incidents (shell)."""
 
 import json
+from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NoReturn
 
 import typer
@@ -12,6 +13,7 @@ from fivenines.commands.display.views import incident_table, incident_text
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
+from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options_operators import (
     ByOption,
     CfaOption,
@@ -38,7 +40,8 @@ ActionArgument = Annotated[
     typer.Argument(metavar=f"[{USAGE_FORMS.replace('·', '|')}]", help="The action. Default: list."),
 ]
 ServiceOption = Annotated[
-    str, typer.Option("--service", help="Only incidents of this service. With ack: only these, as in blog,shop.")
+    list[str] | None,
+    names_option("--service", "Only incidents of this service. With ack: only these, as in blog,shop."),
 ]
 StateOption = Annotated[
     Literal["open", "closed", "all"],
@@ -46,8 +49,7 @@ StateOption = Annotated[
 ]
 SearchOption = Annotated[str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")]
 ToOption = Annotated[
-    list[str] | None,
-    typer.Option("--to", help="With publish: a part such as api/acme, a service, or /status. Repeat for more."),
+    list[str] | None, names_option("--to", "With publish: parts such as api/acme, services, or /status.")
 ]
 CommentOption = Annotated[
     str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
@@ -58,7 +60,7 @@ def incidents(
     what: ActionArgument = None,
     state: StateOption = "all",
     search: SearchOption = "",
-    service: ServiceOption = "",
+    service: ServiceOption = None,
     team: Annotated[str, typer.Option("--team", help="With ack: only this team's services.")] = "",
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
@@ -77,7 +79,7 @@ def incidents(
 
     A note is private. The text of publish appears on the status pages that the command prints; retract removes the newest such update.
 
-    Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
+    Example: fivenines incidents ack i-20261124-090000-service-shop --comment "looking at it"
 
     Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
 
@@ -85,22 +87,25 @@ def incidents(
     """
     instance = find_instance(config)
     client = operator_client(instance, cfa)
-    filters = {"q": escape_invalid_utf8(search), "service": escape_invalid_utf8(service), "severity": severity or ""}
+    services = [escape_invalid_utf8(name) for name in service or () if name]
+    filters = {"q": escape_invalid_utf8(search), "service": ",".join(services), "severity": severity or ""}
     filters["blips"] = "only" if blips else "exclude"
     try:
         match what or ["list"]:
-            case ["publish", *_] if is_part(service):
+            case ["publish", *_] if any(map(is_part, services)):
                 # Ignoring the option would show everybody what is meant for one customer.
                 fail("fivenines incidents: say whom the update is for with --to, not with --service.")
             case ["publish", name, *text] if text and not team:
                 _publish(client, name, by=by, text=" ".join(text), to=to or [], as_json=as_json)
             case _ if to:
                 fail("fivenines incidents: --to is only for publish ID TEXT.")
-            case ["ack", name] if team and not service:
+            case ["ack", name] if team and not services:
                 own = _failing_services(client.incident(name), team, instance)
-                _update(client, name, "acknowledge", by=by, text=comment, service=",".join(own), as_json=as_json)
+                _update(client, name, "acknowledge", by=by, text=comment, services=own, as_json=as_json)
             case _ if team:
                 fail("fivenines incidents: write ack ID --team NAME, without --service.")
+            case ["list"] if len(services) > 1:
+                fail("fivenines incidents: the list takes one --service. Run the command once for each.")
             case ["list"]:
                 _print_list(client.search_json({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
@@ -108,9 +113,7 @@ def incidents(
             case ["note", name, *text] if text:
                 _update(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
             case ["ack" | "retract" | "resolve" as verb, name]:
-                _update(
-                    client, name, API_ACTIONS[verb], by=by, text=comment, service=filters["service"], as_json=as_json
-                )
+                _update(client, name, API_ACTIONS[verb], by=by, text=comment, services=services, as_json=as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
     except (EngineUnreachable, RequestRejected) as error:
@@ -151,11 +154,17 @@ def _print_incident(response: dict[str, Any], as_json: bool) -> NoReturn:
 
 
 def _update(
-    client: AlarmEngineClient, name: str, action: str, *, by: str | None, text: str, service: str = "", as_json: bool
+    client: AlarmEngineClient,
+    name: str,
+    action: str,
+    *,
+    by: str | None,
+    text: str,
+    services: Sequence[str] = (),
+    as_json: bool,
 ) -> None:
-    services = service.split(",") if service else []
     updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text), services)
-    _print_confirmation(updated, CONFIRMATIONS[action] + (f" {service} in" if service else ""), as_json)
+    _print_confirmation(updated, CONFIRMATIONS[action] + (f" {','.join(services)} in" if services else ""), as_json)
 
 
 def _publish(client: AlarmEngineClient, name: str, *, by: str | None, text: str, to: list[str], as_json: bool) -> None:

@@ -1,17 +1,19 @@
 """The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
 
-A window mutes the pages for its scope, such as ``zone=az1``, but failures during it still count. With ``--exclude`` its
+A window mutes the pages for its scope, such as ``service=shop``, but failures during it still count. With ``--exclude`` its
 downtime does not. Where the ledger, the collector's database of request counts, can express the window, the command
 also records an exclusion there.
 """
 
 import asyncio
+import shlex
 import time
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import typer
 
+from cfa.incidents import silence
 from cfa.incidents.recurrence import Repeat
 from fivenines.clients.alarm_engine import EngineUnreachable, ReplyLost, RequestRejected
 from fivenines.clients.instance import Instance
@@ -21,6 +23,7 @@ from fivenines.commands.on_call.publishing import print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import warn
 from fivenines.commands.shared.name_checks import AnywayOption, check_scope
 from fivenines.commands.shared.options_operators import (
     AllOption,
@@ -39,13 +42,13 @@ from fivenines.commands.shared.options_operators import (
     print_mutes,
 )
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
-from fivenines.commands.shared.times import format_time_range
-from fivenines_core.model.time_zones import canonical_time_zone
+from fivenines.commands.shared.times import format_time, format_time_range
+from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 
 maintenance = typer.Typer(
-    help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
+    help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope service=shop --for 2h",
     no_args_is_help=True,
 )
 
@@ -58,7 +61,7 @@ def add(
     end: EndOption = None,
     repeat: Annotated[Repeat | None, typer.Option("--repeat", case_sensitive=False, help="Repeat at the same local time until you expire it.")] = None,
     time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
-    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. The command prints what is taken out.")] = False,
+    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. For work that is already over, use fivenines ledger exclude.")] = False,
     comment: CommentOption = "",
     public_message: Annotated[str, typer.Option("--public-message", help="Text for the announcement on the status page. The comment stays private.")] = "",
     anyway: AnywayOption = False,
@@ -69,15 +72,12 @@ def add(
 ) -> None:  # fmt: skip
     """Schedule a maintenance window. Failures that it covers do not page; failures elsewhere page sooner.
 
-    Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works" --public-message "Orders may be slow."
+    Example: fivenines maintenance add --scope service=shop --for 2h --comment "database upgrade" --public-message "Orders may be slow."
 
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
     instance = find_instance(config)
-    try:
-        zone = ZoneInfo(canonical_time_zone(time_zone or instance.time_zone))
-    except ValueError as error:
-        fail(f"--time-zone: {error}")
+    zone = _parse_time_zone(time_zone) if time_zone else ZoneInfo(instance.time_zone)
     target, client = parse_scope(scope), operator_client(instance, cfa)
     request: dict[str, Any] = {
         "by": operator_name(by),
@@ -87,6 +87,8 @@ def add(
     request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     request |= {"exclude": True} if exclude else {}
+    if exclude and not repeat:
+        _refuse_past_work(request, zone)
     try:
         if not anyway:
             check_scope(target, client, instance)
@@ -106,18 +108,55 @@ def add(
     if as_json:
         print_json(created)
     else:
-        _print_window(read(created, Mute), zone)
+        _print_window(read(created, Mute), target, zone)
     if public_message:
         print_readers("public message", lambda: client.status_pages_for_maintenance(created["id"]), as_json=as_json)
 
 
-def _print_window(created: Mute, zone: ZoneInfo) -> None:
+def _parse_time_zone(text: str) -> ZoneInfo:
+    try:
+        name = canonical_time_zone(text)
+    except ValueError as error:
+        fail(f"--time-zone: {error}")
+    if doubt := time_zone_doubt(name):
+        warn("--time-zone", doubt)
+    return ZoneInfo(name)
+
+
+def _span_of(request: dict[str, Any]) -> tuple[float, float]:
+    start = float(request.get("starts_at", time.time()))
+    end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
+    return start, end
+
+
+def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
+    """Exit with status 2 if the window is over, and name the command for that."""
+    start, end = _span_of(request)
+    if not start < end <= time.time():
+        return
+    filters = _ledger_filter(request["scope"]) if _fits_ledger(request["scope"]) else {"service": "NAME"}
+    options = filters | {
+        "start": format_time(start, zone),
+        "end": format_time(end, zone),
+        "reason": request["comment"] or "maintenance",
+    }
+    words = " ".join(f"--{name} {shlex.quote(value)}" for name, value in options.items())
+    fail(
+        f"That window is over already. To take its downtime out of the figures, run:\nfivenines ledger exclude {words}"
+    )
+
+
+def _print_window(created: Mute, scope: dict[str, str], zone: ZoneInfo) -> None:
     when = format_recurrence(created) + format_time_range(created.span.starts_at, created.span.ends_at, zone)
-    typer.echo(f"{created.id}: {when}; end it with: fivenines maintenance expire {created.id}")
+    covered = " and ".join(f"{key} {name}" for key, name in scope.items())
+    typer.echo(f"{created.id}: maintenance of {covered}, {when}")
     if created.exclude:
-        typer.echo("Downtime within the window does not count against uptime.")
+        typer.echo("It pages nobody in that time, and its downtime does not count against uptime.")
+    else:
+        typer.echo("It pages nobody in that time. Without --exclude, its downtime still counts against uptime.")
     if created.exclude and not created.exclusion:
-        typer.echo("Figures that count requests keep its failures. To change that: fivenines ledger exclude")
+        typer.echo("Failed requests still count in figures that are based on requests; see fivenines ledger exclude.")
+    typer.echo(f"To end it early: fivenines maintenance expire {created.id}")
 
 
 @maintenance.command("list")
@@ -167,8 +206,11 @@ def expire(
 
 def _exclude_window(instance: Instance, request: dict[str, Any], scope: dict[str, str]) -> int:
     """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
-    start = float(request.get("starts_at", time.time()))
-    end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
+    start, end = _span_of(request)
+    # The ledger keeps even an exclusion that was undone, so none is made for a window that the engine would refuse.
+    window = silence.Mute(id="", kind="maintenance", scope=scope, starts_at=start, ends_at=end, author=request["by"])
+    if problem := silence.validate_mute(window, time.time()):
+        fail(f"fivenines maintenance add: {problem}")
     where = _ledger_filter(scope)
     return _post_exclusion(
         instance, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
@@ -217,5 +259,5 @@ def _shorten_exclusion(instance: Instance, ended: dict[str, Any], by: str) -> No
     try:
         _post_exclusion(instance, by, reason, start=start, end=end, where=_ledger_filter(ended["scope"]))
     except (CollectorUnreachable, LedgerRequestFailed) as error:
-        passed = format_time_range(start, end)
+        passed = format_time_range(start, end, ZoneInfo(instance.time_zone))
         fail(f"Its exclusion {exclusion} was removed, but {passed} could not be excluded again: {error}", FINDING)

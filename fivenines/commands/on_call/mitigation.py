@@ -1,10 +1,10 @@
 """The command ``fivenines mitigation``: show the alarm engine's automatic responses to incidents (shell)."""
 
-import datetime as dt
 from typing import Any
 
 import typer
 
+from fivenines.commands.display.views import format_timestamp
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
@@ -18,7 +18,8 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
 
     Example: fivenines mitigation
     """
-    client = reading_client(find_instance(config))
+    instance = find_instance(config)
+    client = reading_client(instance)
     with exit_on_error("mitigation"):
         response = client.mitigation()
     if as_json:
@@ -28,15 +29,15 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
     for decision in response["decisions"]:
         typer.echo(f"{decision['incident']}: {decision['reason'].replace('_', ' ')}")
     for action in response["actions"]:
-        typer.echo(_format_action(action))
+        typer.echo(_format_action(action, instance.time_zone))
     if not response["actions"]:
         typer.echo("No actions yet.")
     return None
 
 
-def _format_action(action: dict[str, Any]) -> str:
+def _format_action(action: dict[str, Any], zone: str) -> str:
     """Format one action as a line: time, hook, incident and outcome."""
-    began = dt.datetime.fromtimestamp(action["decided_at"], tz=dt.UTC).strftime("%Y-%m-%d %H:%M:%S")
+    began = format_timestamp(action["decided_at"], zone)
     if action["dry_run"]:
         outcome = "dry run"
     elif action["error"]:

@@ -10,6 +10,7 @@ from fivenines.commands.on_call.publishing import print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
@@ -29,7 +30,7 @@ notice = typer.Typer(
 @notice.command()
 def add(
     text: Annotated[str, typer.Argument(metavar="TEXT", help="What customers will read.")],
-    service: Annotated[list[str] | None, typer.Option("--service", help="A service, or a part such as api/acme, that it is about. Repeat for more. Default: every status page.")] = None,
+    service: Annotated[list[str] | None, names_option("--service", "The services, or parts such as api/acme, that it is about. Default: every status page.")] = None,
     by: ByOption = None,
     config: ConfigOption = None, _region: RegionOption = None,
     as_json: JsonOption = False,

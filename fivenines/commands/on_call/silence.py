@@ -31,7 +31,7 @@ from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 
 silence = typer.Typer(
-    help="Mute notifications about known problems. Monitoring and recording continue.\n\nExample: fivenines silence add --scope zone=az1 --for 1h",
+    help="Mute notifications about known problems. Monitoring and recording continue.\n\nExample: fivenines silence add --scope service=shop --for 1h",
     no_args_is_help=True,
 )
 
@@ -55,8 +55,7 @@ def add(
 
     An incident still pages if it spreads beyond the scope, or if it is open when the silence ends.
 
-    Example: fivenines silence add --scope zone=az1 --scope endpoint=fips --for 1h --comment "certificate is being
-    renewed"
+    Example: fivenines silence add --scope service=shop --for 1h --comment "certificate is being renewed"
     """
     request: dict[str, Any] = {
         "by": operator_name(by),

@@ -11,6 +11,7 @@ import typer
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import Recipients, recipients_argument
 from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
 from fivenines.commands.shared.output import JsonOption, align_columns, fail, print_json
 from fivenines_core.model.plain_text import one_line
@@ -26,9 +27,7 @@ PageOption = Annotated[
         help="A name under status_pages, or /status for the main page. Default: all pages.",
     ),
 ]
-AddressArgument = Annotated[
-    str, typer.Argument(metavar="ADDRESS", callback=escape_invalid_utf8, help="The subscriber's mail address.")
-]
+AddressArgument = Annotated[Recipients, recipients_argument("ADDRESS", "The subscriber's mail address.")]
 
 
 @app.callback(invoke_without_command=True)
@@ -81,8 +80,11 @@ def remove(
 
     Example: fivenines subscribers remove ann@acme.example
     """
+    first, *others = address.addresses()
+    if others:
+        fail("fivenines subscribers remove takes one address. Run the command once for each.")
     with exit_on_error("subscribers remove"):
-        removed = operator_client(find_instance(config), cfa).remove_subscriber(address, page)
+        removed = operator_client(find_instance(config), cfa).remove_subscriber(escape_invalid_utf8(first), page)
     if as_json:
         print_json(removed)
         return

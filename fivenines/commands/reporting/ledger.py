@@ -12,29 +12,25 @@ import asyncio
 import json
 import time
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 from zoneinfo import ZoneInfo
 
 import typer
 
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import escape_for_terminal, format_percent
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
 from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters, suggest_names
-from fivenines.commands.shared.options import (
-    FINDING,
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_effective_config,
-    print_json,
-)
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
-from fivenines.config import Config
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+if TYPE_CHECKING:
+    from fivenines.config import Config
 
 ledger = typer.Typer(
     help="Verify, query and adjust the recorded request counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
@@ -81,7 +77,7 @@ def verify_(
     """
     from collector.verify import verify  # noqa: PLC0415
 
-    settings = load_effective_config(config)
+    settings = _load_settings(config)
     collector = settings.collector
     try:
         history_stores = [_open_history_store(settings, address) for address in history or ()]
@@ -126,7 +122,7 @@ def repair(
 
     try:
         with spinner("repairing the ledger"):
-            result = repair_offline(data_dir or load_effective_config(config).collector.data_dir)
+            result = repair_offline(data_dir or _load_settings(config).collector.data_dir)
     except OSError as error:
         fail(f"fivenines ledger repair: {error}")
     if as_json:
@@ -159,7 +155,7 @@ def exclude(
 
     Example: fivenines ledger exclude --service shop --start "yesterday 14:00" --end 14:30 --reason "upgrade"
     """
-    settings = load_effective_config(config)
+    settings = _load_settings(config)
     if list_:
         _list_exclusions(settings, as_json)
         return
@@ -190,7 +186,7 @@ def exclude(
         typer.echo(answer)
 
 
-def _check_filters(settings: Config, filters: dict[str, str], start: float, end: float) -> None:
+def _check_filters(settings: "Config", filters: dict[str, str], start: float, end: float) -> None:
     """Exit with status 2 if a filter names a service that is not configured, or anything else that was never counted."""
     counted = dict(filters)
     service = counted.pop("service", None)
@@ -224,7 +220,7 @@ def availability(
 
     Example: fivenines ledger availability --table orders --days 30
     """
-    settings = load_effective_config(config)
+    client = LedgerClient(find_instance(config).ledger)
     now, lookback = time.time(), days.seconds()
     if not INTERVAL_SECONDS <= lookback <= 400 * 86400:
         fail("--days: give between 5 minutes and 400 days")
@@ -233,7 +229,7 @@ def availability(
     params |= {"version": str(version)} if version is not None else {}
     try:
         with spinner("reading the ledger"):
-            rows = asyncio.run(LedgerClient.from_config(settings).get("/v1/availability", params))
+            rows = asyncio.run(client.get("/v1/availability", params))
     except (CollectorUnreachable, LedgerRequestFailed) as error:
         fail(f"fivenines ledger availability: {error}")
     if as_json:
@@ -250,7 +246,13 @@ def availability(
         fail(f"Nothing was observed for {table or 'any table'} in this time. Check the name.", FINDING)
 
 
-def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
+def _load_settings(path: Path | None) -> "Config":
+    from fivenines.commands.shared.options import load_effective_config  # noqa: PLC0415 - slow to import
+
+    return load_effective_config(path)
+
+
+def _submit_exclusion(settings: "Config", request: dict[str, Any]) -> int:
     """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
     from fivenines.commands.shared.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
 
@@ -265,7 +267,7 @@ def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
         fail(f"fivenines ledger exclude: {error}")
 
 
-def _list_exclusions(settings: Config, as_json: bool) -> None:
+def _list_exclusions(settings: "Config", as_json: bool) -> None:
     from fivenines.commands.shared.ledger_offline import exclusions_offline  # noqa: PLC0415
 
     try:
@@ -293,14 +295,14 @@ def _list_exclusions(settings: Config, as_json: bool) -> None:
         typer.echo("No exclusions.")
 
 
-def _open_history_store(settings: Config, address: str) -> Any:
+def _open_history_store(settings: "Config", address: str) -> Any:
     from collector.history.store import open_store  # noqa: PLC0415
 
     history = settings.collector.history
     return open_store(address, endpoint_url=history.endpoint_url, region=history.region)
 
 
-def _collector_history_store(settings: Config, folder: Path) -> Any:
+def _collector_history_store(settings: "Config", folder: Path) -> Any:
     """Open the history store of the collector whose data is in ``folder``; return None if history is disabled."""
     history = settings.collector.history
     if history.url:

@@ -2,8 +2,7 @@
 
 import getpass
 import re
-import time
-from datetime import UTC, tzinfo
+from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -11,8 +10,9 @@ import typer
 
 from fivenines.commands.display.views import mute_text
 from fivenines.commands.shared.connecting import find_instance, operator_client
+from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
 from fivenines.commands.shared.output import fail, print_json
-from fivenines.commands.shared.times import parse_duration_option, parse_planned_time
+from fivenines_core.model.name_lists import split_names
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
 CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")]
@@ -20,18 +20,19 @@ ScopeOption = Annotated[
     list[str] | None,
     typer.Option(
         "--scope",
+        metavar="KEY=VALUE",
         help="What to cover, as key=value, e.g. service=shop, service=blog,shop, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
     ),
 ]
-ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
+ForOption = Annotated[Duration | None, duration_option("--for", "How long it lasts, such as 30m or 2h.")]
 StartOption = Annotated[
-    str | None,
-    typer.Option(
+    Time | None,
+    time_option(
         "--start",
-        help="A time like '2026-11-24 12:00', or 02:00 or 'sun 02:00' for the next occurrence. Without an offset, it is in the configured time_zone. Default: now.",
+        "A time in time_zone, such as '2026-11-24 12:00' or 'tomorrow at 2am'. 02:00 and 'sun 02:00' mean the next such time. Default: now.",
     ),
 ]
-EndOption = Annotated[str | None, typer.Option("--end", help="The end, written like --start, instead of --for.")]
+EndOption = Annotated[Time | None, time_option("--end", "The end, written like --start, instead of --for.")]
 AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
 
@@ -57,7 +58,9 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     for pair in pairs or ():
         key, _, value = (part.strip() for part in pair.partition("="))
         if not key or not value or re.search(r"[,;\s]\w+=", value):
-            fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {pair!r}")
+            fail(f"Each --scope is one key=value, for example --scope service=shop --scope zone=berlin, not {pair!r}")
+        if key in ("service", "team") and "[" not in value:  # within a pattern's brackets, a comma is a character
+            value = ",".join(split_names(value)) or value
         if key in ("service", "team") and scope.get(key, value) != value:
             scope[key] += f",{value}"
         elif scope.setdefault(key, value) != value:
@@ -66,15 +69,21 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     return scope
 
 
-def parse_time_span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
+def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None, zone: tzinfo) -> dict[str, float]:
     """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
-    now = time.time()
-    fields = {"starts_at": parse_planned_time("--start", start, zone, now, now)} if start else {}
+    now = datetime.now(zone)
+    begins = now
+    fields = {}
+    if start:
+        begins = start.read(now, after=now).astimezone(zone)
+        fields["starts_at"] = begins.timestamp()
     if end is not None:
-        return fields | {"ends_at": parse_planned_time("--end", end, zone, now, fields.get("starts_at", now))}
-    return fields | {"for_seconds": parse_duration_option("--for", lasts or "")}
+        fields["ends_at"] = end.read(now, after=begins).timestamp()
+    if lasts is not None:
+        fields["for_seconds"] = lasts.seconds()
+    return fields
 
 
 def print_mutes(

@@ -9,18 +9,13 @@ from rich.table import Table
 from rich.text import Text
 
 from dashboards.console.wording import duration
-from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import format_percent
+from fivenines.commands.shared.config_options import ConfigOption, RegionOption
+from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.name_checks import suggest_names, table_names
-from fivenines.commands.shared.options import (
-    ConfigOption,
-    JsonOption,
-    RegionOption,
-    fail,
-    load_effective_config,
-    print_json,
-)
-from fivenines.config.durations import parse_duration
+from fivenines.commands.shared.output import JsonOption, fail, print_json
+from fivenines_core.io.quantities import parse_duration
 
 WINDOWS = ("5m", "1h", "1d", "30d")
 
@@ -44,8 +39,7 @@ def tables(
 
     Example: fivenines tables --order 1h --limit 10
     """
-    settings = load_effective_config(config).cfa
-    client = AlarmEngineClient.from_config(settings, cfa)
+    client = reading_client(find_instance(config), cfa)
     try:
         response = client.tables(_normalize_order(order), limit) if name is None else client.table(name)
     except RequestRejected as error:

@@ -119,11 +119,12 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     window = ("--for", "2h", "--by", "ann", "--exclude")
     status, made = run(config, "maintenance", "add", "--scope", "zone=az2", "--comment", "power works", *window)
     assert status == 0, made
-    assert made.endswith("Downtime within the window does not count against uptime.\n")
+    assert "maintenance of zone az2, from " in made
+    assert "does not count against uptime" in made
     assert run(config, "maintenance", "expire", made.split(":")[0], "--by", "bob")[0] == 0
     for scope in ("zone=az*", "zone=az1 --scope endpoint=fips", "service=a,b --anyway", "zone=az1 --repeat daily"):
         status, made = run(config, "maintenance", "add", "--scope", *scope.split(), *window)
-        assert (status, "does not count" in made, "keep its failures" in made) == (0, True, True)
+        assert (status, "does not count" in made, "requests still count" in made) == (0, True, True)
         assert run(config, "maintenance", "expire", made.split("expire ")[1].split()[0])[0] == 0
     assert run(config, "maintenance", "add", "--scope", "table=t", *window)[0] == 2
     listed = run(config, "ledger", "exclude", "--list")[1].splitlines()
@@ -290,3 +291,24 @@ def test_a_window_whose_confirmation_is_lost_keeps_its_exclusion(config: Path, m
     assert "has recorded exclusion" in run(config, *EXCLUDED_WINDOW)[1]
     assert is_in_force(config, window["exclusion"])
     assert run(config, "maintenance", "expire", window["id"])[0] == 0
+
+
+def test_a_refused_window_leaves_no_exclusion_and_a_past_one_names_its_command(config: Path) -> None:
+    before = run(config, "ledger", "exclude", "--list")
+    assert run(config, *SHOP, "--exclude", "--for", "300d")[0] == 2
+    status, said = run(config, *SHOP, "--exclude", "--start", "3h ago", "--for", "1h", "--comment", "new disks")
+    assert status == 2
+    assert run(config, "ledger", "exclude", "--list") == before
+
+    suggested = shlex.split(said.rpartition("fivenines ")[2])
+    assert "No service is called 'shop'" in run(config, *suggested)[1]
+    assert run(config, *suggested, "--anyway")[0] == 0
+    assert "service=shop: new disks" in run(config, "ledger", "exclude", "--list")[1]
+
+
+def test_an_exclusion_is_read_and_confirmed_in_the_configured_time_zone(config: Path, tmp_path: Path) -> None:
+    tokyo = tmp_path / "tokyo.yaml"
+    tokyo.write_text(f"time_zone: Asia/Tokyo\n{config.read_text()}")
+    _, said = run(tokyo, "ledger", "exclude", "--start", "yesterday 14:02", "--end", "14:31", "--reason", "x")
+    assert "14:31:00 JST" in said
+    assert "T14:02:00+09:00" in run(tokyo, "ledger", "exclude", "--list")[1]

@@ -83,13 +83,13 @@ def test_exclusions_are_added_listed_and_undone(fivenines: Callable[..., tuple[i
 
 @pytest.mark.slow
 def test_an_exclusion_names_what_was_counted(fivenines: Callable[..., tuple[int, str]]) -> None:
-    """A misspelt name is refused with the right one; the answer has the whole intervals that are excluded."""
+    """A misspelt name is refused with the right one; the answer has the span that is excluded."""
     words = ("exclude", "--start", "2025-11-25 0:02", "--end", "2025-11-25 00:56 UTC", "--reason", "x")
     for option, wrong, right in (("--table", "ordesr", "orders"), ("--vantage", "customers", "customer")):
         status, text = fivenines(*words, option, wrong)
         assert (status, f"Did you mean {right}?" in text) == (2, True)
     text = fivenines(*words, "--table", "later", "--anyway")[1]
-    assert "exclusion 1: from 2025-11-25 00:00:00 until 2025-11-25 01:00:00 UTC" in text
+    assert "exclusion 1: from 2025-11-25 00:02:00 until 2025-11-25 00:56:00 UTC" in text
 
 
 def test_availability_says_that_it_needs_a_collector(fivenines: Callable[..., tuple[int, str]]) -> None:

@@ -8,29 +8,9 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.commands.shared.times import format_time_range, parse_duration_option, parse_time
+from fivenines.commands.shared.times import format_time_range
 
 NINE = datetime(2026, 2, 3, 9, tzinfo=UTC).timestamp()
-
-
-@pytest.mark.parametrize(
-    "text", ["2026-02-03t09:00:00.0z", " 2026-2-3 9:00", "2026/02/03 09:00 UTC", "2026-02-03 10:00:00 +0100"]
-)
-def test_a_time_is_read_however_it_is_typed(text: str) -> None:
-    """Without an offset it is UTC."""
-    assert parse_time(text) == NINE
-
-
-@pytest.mark.parametrize("text", ["03/02/2026", "2026-02-03 09:00 CST", "2026-02-03 9:00 PM", "9:00", "0001-01-01"])
-def test_a_time_is_never_guessed(text: str) -> None:
-    """The refusal has an example."""
-    with pytest.raises(ValueError, match="2026-11-24T12:00:00Z"):
-        parse_time(text)
-
-
-def test_a_bare_number_has_the_options_own_unit() -> None:
-    """``--days 7`` is ``--days 1w``."""
-    assert parse_duration_option("--days", "7", "d") == parse_duration_option("--days", "1w", "d") == 604_800
 
 
 def test_a_span_is_repeated_in_utc_and_local_time() -> None:
