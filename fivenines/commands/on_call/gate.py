@@ -15,7 +15,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable,
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
+from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option, warn
 from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time
@@ -107,7 +107,10 @@ def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds
 def _parse_since(since: Time, zone: ZoneInfo) -> float:
     at = since.read(datetime.now(zone)).timestamp()
     if at > time.time() + 60:
-        fail(f"--since: {since.text!r} is in the future, at {format_time(at, zone)}")
+        problem = f"{since.text!r} is in the future, at {format_time(at, zone)}"
+        if not since.text.replace(".", "").isdigit():
+            fail(f"--since: {problem}")
+        warn("--since", problem)  # a Unix time cannot be in the wrong zone, but the deploying machine may be ahead
     return at
 
 

@@ -43,7 +43,6 @@ from fivenines.commands.shared.options_operators import (
 )
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
-from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 
@@ -114,6 +113,8 @@ def add(
 
 
 def _parse_time_zone(text: str) -> ZoneInfo:
+    from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt  # noqa: PLC0415 - slow to import
+
     try:
         name = canonical_time_zone(text)
     except ValueError as error:

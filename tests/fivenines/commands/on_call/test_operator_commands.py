@@ -178,7 +178,7 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
         (["notice", "end", "n-1"], "fivenines notice list"),
         (["silence", "add", "--scope", "zone=a", "--scope", "zone=b", "--for", "1h"], "zone twice"),
         (["status", "shop"], "no service shop"),
-        (["silence", "add", "--scope", "zone", "--for", "1h"], "--scope zone=az1"),
+        (["silence", "add", "--scope", "zone", "--for", "1h"], "--scope service=shop"),
         (["silence", "add", "--scope", "zone=az1"], "--for 1h"),
         (["silence", "add", "--scope", "zone=az1", "--for", "soon"], "write it like"),
         (["silence", "add", "--scope", "zone=az1", "--end", "later"], "2026-11-24T12:00:00Z"),
