@@ -10,10 +10,12 @@ from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
 from canary.dynamodb.credentials import MissingBotocore
 from canary.dynamodb.table import TableFailed, TableMaker, policy
+from fivenines.commands.shared.flag_kinds import Duration, duration_option
 from fivenines.commands.shared.options import FINDING, ConfigOption, JsonOption, fail, load_config_or_exit, print_json
 from fivenines.commands.shared.progress import spinner
-from fivenines.commands.shared.times import parse_duration_option
 from fivenines.embedded.resolved import read_resolved
+
+DEFAULT_WAIT = Duration("--wait", "120s")
 
 
 def table(
@@ -26,8 +28,9 @@ def table(
         bool, typer.Option("--print-policy", help="Only print the IAM policy; send no request and create nothing.")
     ] = False,
     wait: Annotated[
-        str, typer.Option("--wait", help="How long to wait for the table to become active, e.g. 120s or 5m.")
-    ] = "120s",
+        Duration,
+        duration_option("--wait", "How long to wait for the table to become active, e.g. 120s or 5m.", unit="s"),
+    ] = DEFAULT_WAIT,
     json_: JsonOption = False,
     config: ConfigOption = None,
 ) -> None:
@@ -39,7 +42,7 @@ def table(
     Example: fivenines canary table --service carts --profile admin
     """
     canary = read_resolved(load_config_or_exit(config)).canary  # a new endpoint needs its table before the reload
-    seconds = parse_duration_option("--wait", wait, "s")
+    seconds = wait.seconds()
     selected = [spec for spec in tables(canary) if service in (None, spec.service)]
     if not selected:
         known = ", ".join(sorted({spec.service for spec in tables(canary) if spec.service})) or "none"

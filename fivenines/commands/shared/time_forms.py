@@ -10,7 +10,7 @@ from fivenines_core.model.clock_times import parse_time_of_day, parse_weekday
 
 _DAYS_FROM_TODAY = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _UNIX_TIME = re.compile(r"[1-9]\d{9}(\.\d+)?")
-_DAY = r"(?P<day>\d{4}[-/]\d\d?[-/]\d\d?|(?!noon|midnight|[ap]m\b)[a-z]{2,}\.?)"
+_DAY = r"(?P<day>\d{4}[-/]\d\d?[-/]\d\d?|\d{8}|(?!noon|midnight|[ap]m\b)[a-z]{2,}\.?)"
 _DAY_FIRST = re.compile(rf"{_DAY}(?:,? (?P<clock>.+))?")
 _DAY_LAST = re.compile(rf"(?P<clock>.+?),? {_DAY}")
 _TWELVE_HOUR_TIME = re.compile(r"^[\d:.]+ ?[ap]\.?m\b\.?")

@@ -4,23 +4,6 @@ from datetime import UTC, datetime, tzinfo
 
 from fivenines.commands.shared.flag_kinds import Time
 from fivenines.commands.shared.output import fail
-from fivenines_core.io.quantities import parse_duration
-
-
-def parse_duration_option(option: str, text: str, unit: str = "") -> float:
-    """Parse the value of ``option`` to seconds, or exit with status 2. A bare number needs a default ``unit``."""
-    try:
-        number = float(text)
-    except ValueError:
-        spelled = text
-    else:
-        if not unit:
-            fail(f"{option}: {text} needs a unit; write it like {text}m or {text}h")
-        spelled = f"{number:f} {unit}"
-    try:
-        return parse_duration(spelled)
-    except ValueError as error:
-        fail(f"{option}: {error}")
 
 
 def format_time_range(start: float, end: float, zone: tzinfo = UTC) -> str:

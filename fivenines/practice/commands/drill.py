@@ -15,7 +15,6 @@ from typing import Annotated
 import typer
 
 from fivenines.clients.running import find_running
-from fivenines.commands.on_call.fire_drill import page
 from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_option
 from fivenines.commands.shared.options import (
     FINDING,
@@ -41,13 +40,6 @@ from fivenines.practice.drills.start import builtin_names, load_builtin, load_fi
 from fivenines.practice.drills.verdict import could_not_run
 from fivenines.practice.drills.watch import DrillFailed
 
-app = typer.Typer(
-    help="Rehearse outages and check that they page.\n\nA drill injects faults into the bundled demo store and compares the alerts with the expected ones.\n\nExample: fivenines drill run zone-power-off",
-    no_args_is_help=True,
-)
-
-app.command("page")(page)
-
 SimulatedOption = Annotated[
     bool,
     typer.Option("--simulated", help="Run in a simulation: reproducible, and takes seconds instead of minutes."),
@@ -60,7 +52,6 @@ ChartOption = Annotated[
 ]
 
 
-@app.command("list")
 def list_(as_json: JsonOption = False) -> None:
     """List the built-in drill scenarios.
 
@@ -74,7 +65,6 @@ def list_(as_json: JsonOption = False) -> None:
     return None
 
 
-@app.command("run")
 def run_(
     name: Annotated[str | None, typer.Argument(help="A scenario from 'fivenines drill list', or 'all'.")] = None,
     file: Annotated[
