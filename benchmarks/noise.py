@@ -42,7 +42,9 @@ def rule_name(settings: Mapping[str, str]) -> str:
 def format_table(scores: Mapping[str, Score]) -> str:
     """Return one line for each rule."""
     width = max(map(len, scores))
-    lines = [f"{'rule':<{width}}  pages/week  over in 1 min  messages/week  median delay    missed  resolved while down"]
+    lines = [
+        f"{'rule':<{width}}  pages/week  over in 1 min  messages/week  median delay    missed  resolved while down"
+    ]
     lines += [
         f"{name:<{width}}{row.pages:>12.1f}{row.useless:>15.2f}{row.messages:>15.1f}{row.median_delay_seconds:>12.1f} s"
         f"{f'{row.missed} of {row.outages}':>10}{row.resolved_while_down:>21}"

@@ -45,7 +45,7 @@ def test_an_edit_counts_only_once_the_instance_has_stopped(services, edited) -> 
 
 def test_the_note_says_what_the_settings_of_an_instance_without_one_say() -> None:
     FILE.write_text(
-        "time_zone: Asia/Tokyo\nteams: {web: {notify: 'http://127.0.0.1:1/pages'}}\n"
+        "time_zone: Asia/Tokyo\nteams: {web: {notify: {webhook: 'http://127.0.0.1:1/pages'}}}\n"
         "services: {shop: {url: 'http://127.0.0.1:1/', team: web}}"
     )
     config = load(None)
