@@ -19,6 +19,7 @@ from fivenines_core.io.quantities import parse_duration
 from fivenines_core.model.name_lists import split_names, split_recipients
 
 _TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
+_START_OF_PART = re.compile(r"[\w.-]*/")
 _NEGATIVE_OFFSET = re.compile(r"(?i)\S[ t]+[\d:.]+(?: ?[ap]m)? ?([-/]\d[\d:]*)(?: [a-z/_]+)?\s*$")
 
 
@@ -161,8 +162,8 @@ def read_names(flag: str, values: list[str] | None) -> list[str]:
 def _split_value(flag: str, value: str) -> list[str]:
     # An empty value stays, because no name at all often means everything.
     names = split_names(value) or [value]
-    # The name of a part or a file may hold a comma, as api/Acme, Inc. does.
-    if any("/" in name and "/" not in following for name, following in pairwise(names)):
+    # The name of a part or a file may hold a comma, as api/Acme, Inc. does. So only another such name ends it.
+    if any("/" in name and not _START_OF_PART.match(following) for name, following in pairwise(names)):
         names = [value]
     for name in names:
         if re.search(r"[,;\n]|\s[\w.-]+/", name):

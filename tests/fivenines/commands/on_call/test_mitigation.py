@@ -24,6 +24,6 @@ ACTION: dict[str, Any] = {
 )
 def test_an_actions_outcome_is_printed_in_words(changes: dict[str, Any], end: str) -> None:
     """When it was, which hook, for which incident, and how it ended."""
-    line = _format_action(ACTION | changes)
-    assert line.startswith("2025-11-24 16:00:00  shift-zone")
+    line = _format_action(ACTION | changes, "Europe/Berlin")
+    assert line.startswith("2025-11-24 17:00:00 CET  shift-zone")
     assert line.endswith(f"i-1  {end}")

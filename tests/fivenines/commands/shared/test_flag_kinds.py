@@ -92,6 +92,7 @@ def test_every_flag_is_declared_with_its_kind():
         ("api/GET /cart", ["api/GET /cart"], False),
         ("api/Acme, Inc.", ["api/Acme, Inc."], True),
         ("api/acme api/elm", ["api/acme api/elm"], True),
+        ("api/Acme, Oslo A/S", ["api/Acme, Oslo A/S"], True),
         ("", [""], False),
     ],
 )
