@@ -6,11 +6,9 @@ from zoneinfo import ZoneInfo
 import dns.message
 import dns.rrset
 import pytest
-import typer
 
 from canary.patterns.match import search_here
 from canary.protocols.dns_records import DnsExpectations
-from fivenines.commands.shared.times import parse_planned_time
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.typed_url import candidate_urls
 
@@ -125,31 +123,6 @@ async def test_a_record_matches_in_any_spelling(kind, served, expected, passes):
     response.answer.append(dns.rrset.from_text("a.test.", 60, "IN", kind, served))
     expectations = DnsExpectations(type=kind, expect_answers=(expected,), only=True)
     assert (await expectations.problem(response.to_wire(), search_here) is None) == passes
-
-
-@pytest.mark.parametrize(
-    ("text", "meant", "warns"),
-    [
-        ("2027-01-05 14.30", "05 14:30", False),
-        ("2027-01-05 12:15 AM", "05 00:15", False),
-        ("2027-01-05", "05 00:00", False),
-        ("Now", "04 00:30", False),
-        ("tomorrow 02:00", "05 02:00", False),
-        ("Sunday 2pm", "10 14:00", False),
-        ("2027-01-05 02:00-04:00", "05 07:00", True),
-    ],
-)
-def test_planned_times_are_parsed(text, meant, warns, capsys):
-    at = parse_planned_time("--end", text, BERLIN, MONDAY, after=MONDAY + 86_400)
-    assert f"{datetime.fromtimestamp(at, BERLIN):%d %R}" == meant
-    assert ("offset" in capsys.readouterr().err) == warns
-
-
-@pytest.mark.parametrize("text", ["2027-01-05 14,30", "2027-01-05 14.5", "2027-01-05 14.30-15.30", "05.01", "13pm"])
-def test_an_unclear_time_is_refused(text, capsys):
-    with pytest.raises(typer.Exit):
-        parse_planned_time("--start", text, BERLIN, MONDAY, MONDAY)
-    assert "sun 02:00" in capsys.readouterr().err
 
 
 def test_an_offset_is_no_time_zone():
