@@ -1,8 +1,6 @@
-"""Parse durations such as ``5 min`` and duration ranges such as ``5s..25s`` (pure)."""
+"""Parse duration ranges such as ``5s..25s`` (pure)."""
 
-from fivenines_core.io.quantities import parse_duration, parse_seconds
-
-__all__ = ["parse_duration", "parse_duration_range", "parse_seconds"]
+from fivenines_core.io.quantities import parse_duration
 
 
 def parse_duration_range(text: str | float | list[float] | tuple[float, float]) -> tuple[float, float]:

@@ -106,8 +106,7 @@ class _Composer:
         if isinstance(event, yaml.ScalarEvent):
             node.value, node.size = event.value, 1 + len(event.value) // 100
             node.plain = tag in _OTHER_TAGS if tag else not event.style
-            if not event.style and event.end_mark.line > event.start_mark.line:
-                node.unfolded = self._unfold(event)
+            node.unfolded = self._unfold(event)
             if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):
                 raise node.error("typographic quotes", 'write straight ones: "…"')
         else:
@@ -123,8 +122,10 @@ class _Composer:
             self._anchors[event.anchor] = node
         return node
 
-    def _unfold(self, event: Any) -> str:
-        """Return an unquoted scalar with its line breaks, and without its anchor or tag."""
+    def _unfold(self, event: Any) -> str | None:
+        """Return an unquoted scalar of several lines with its line breaks, and without its anchor or tag."""
+        if event.style or event.end_mark.line == event.start_mark.line:
+            return None
         lines = self._lines[event.start_mark.line : event.end_mark.line + 1]
         lines[-1] = lines[-1][: event.end_mark.column]
         lines[0] = lines[0][event.start_mark.column :]

@@ -10,7 +10,7 @@ _NAMED_ADDRESS = re.compile(r"(?:^|(?<=[,;\s]))[^<>@/,;\n]{0,200}<([^<>\s]+@[^<>
 
 def split_names(text: str) -> list[str]:
     """Split at commas, semicolons and line breaks. A name may have blanks, like the group ``Domain Admins``."""
-    names = []
+    names: list[str] = []
     for line in text.splitlines():
         # The pieces of CN=ops,DC=example would match the members of every group in that directory.
         is_one_name = _DIRECTORY_NAME.search(line)

@@ -17,12 +17,12 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import rewrite
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
 from fivenines.config.additions import Check, NotEditable, ServiceSettings, add_to_config
-from fivenines.config.durations import parse_seconds
 from fivenines.config.ratios import parse_objective
 from fivenines.config.typed_url import holds_password
 from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.optional_output import make_output_optional
+from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 

@@ -16,9 +16,9 @@ from fivenines.commands.checking.probe_once import run_checks
 from fivenines.commands.checking.remedies import redirect_of
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.defaults import Defaults
-from fivenines.config.durations import parse_seconds
 from fivenines.config.services import Service, inherited_settings
 from fivenines.config.typed_url import candidate_urls, service_name_from_url
+from fivenines_core.io.quantities import parse_seconds
 
 SCHEME_INDEPENDENT_REASONS = ("dns_", "certificate_")
 """Prefixes of failure reasons that switching between https and http would not fix."""

@@ -11,9 +11,9 @@ from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, pla
 from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
 from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
 from fivenines.commands.shared.progress import spinner
-from fivenines.config.durations import parse_duration
 from fivenines.practice.demo.control import ControlError, NotRunning, describe_error
 from fivenines.practice.demo.region_faults import RegionFaults
+from fivenines_core.io.quantities import parse_duration
 
 app = typer.Typer(
     help="Inject faults into the bundled demo store.\n\nExample: fivenines fault add power_off zone=az1 --for 30s",

@@ -14,7 +14,7 @@ from prometheus_client import Metric
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
 from collector.config.selector import match_all, parse_selector
-from fivenines.config.durations import parse_duration
+from fivenines_core.io.quantities import parse_duration
 
 MetricsByServer = Mapping[str, Sequence[Metric]]
 """The scraped metric families of each server that responded."""

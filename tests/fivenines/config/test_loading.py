@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivenines.config import Config, ConfigError, load, parse
-from fivenines.config.durations import parse_duration
+from fivenines_core.io.quantities import parse_duration
 from tests.fivenines.config.errors import problem
 
 
