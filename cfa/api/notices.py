@@ -9,6 +9,7 @@ from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.service_routes import ServicesApi
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import StatusPage, is_part, parts_on
 from fivenines_core.wire.api_requests import NoticeBody
@@ -49,7 +50,8 @@ class NoticeApi:
         if parts := sorted(filter(is_part, unknown)):
             raise RequestRejected(422, "bad_value", f"no status page shows {parts[0]!r}; add it to status_pages")
         if unknown:
-            raise RequestRejected(422, "bad_value", f"there is no service {min(unknown)!r}; see: fivenines status")
+            remedy = unknown_name_remedy(min(unknown)) or "see: fivenines status"
+            raise RequestRejected(422, "bad_value", f"there is no service {min(unknown)!r}; {remedy}")
         if len(await self._current()) >= MAX_NOTICES:
             raise RequestRejected(429, "too_many", f"{MAX_NOTICES} notices are posted; end some first")
         name = f"n-{secrets.token_hex(4)}"

@@ -19,7 +19,7 @@ def _clock_time(text: str) -> str:
 
 def _day_names(words: tuple[str, ...]) -> tuple[str, ...]:
     ranges = plain_spelling(" ".join(words)).split()
-    return tuple(DAYS[day] for word in ranges if word != "and" for day in parse_weekdays(word))
+    return tuple(DAYS[day] for word in ranges for day in parse_weekdays(word))
 
 
 class FireDrill(Frozen):

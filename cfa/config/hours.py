@@ -92,7 +92,8 @@ def _groups(hours: str) -> list[_Group]:
         return list(map(_Group, runs[1::2], runs[::2]))
     if len(runs) == 1:
         return [_Group(words, ["0-24"])]
-    parse_weekdays(words[-1])  # if it is no day at all, say that
+    for word in runs[-1]:
+        parse_weekdays(word)  # if it is not a day at all, say that
     raise ValueError(f"'{words[-1]}' has no times, although the other days have")
 
 

@@ -53,4 +53,6 @@ def _parse(text: str) -> Every:
             raise ValueError("a report covers at least a week")
         case [day] | ["week" | "weekly", day]:
             return Every("week", parse_weekday(day), time)
+    if any(_UNITS.get(word, "week") != "week" for word in words):
+        raise ValueError("such a report is always written on the first day, so name no day, as in 'month 09:00'")
     raise ValueError(f"{text!r} is not one day or one period")

@@ -24,6 +24,10 @@ def _server_url(value: Any) -> str:
     """Validate a server's URL; ``10.0.1.5:9090`` means plain HTTP, as in Prometheus' own configuration."""
     if isinstance(value, list):
         raise ValueError("name one server: a second one would count everything twice")  # noqa: TRY004 -- pydantic needs a ValueError
+    if isinstance(value, dict):
+        raise ValueError("write the addresses alone, without a key such as targets")  # noqa: TRY004
+    if str(value).isdecimal():
+        raise ValueError(f"{value} is a port without a host; write each address in full, such as 10.0.1.5:{value}")
     url = str(value) if "://" in str(value) else f"http://{value}"
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:

@@ -11,7 +11,7 @@ from fivenines.config.kind_doubts import kind_doubts
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.validation_errors import locate, written_key
 from fivenines_core.io.yaml_node import KeyPath, Node
-from fivenines_core.model.input_kinds import ListOf
+from fivenines_core.model.input_kinds import LIST_MARKS, ListOf
 from fivenines_core.model.name_lists import split_words
 from fivenines_core.model.settings import Holds
 
@@ -31,7 +31,11 @@ def mistakes(tree: Node, shape: SchemaShape) -> Iterator[str]:
         setting = shape.at(path)
         entries = split_words(leaf.text()) if ListOf.WORDS in setting.marks else [leaf.text()]
         if any(map(_TWO_URLS.match, entries)) and not setting.marks & _FREE_TEXT:
-            yield leaf.message(path, "several URLs in one value; write a list, with a dash before each URL")
+            is_list = "array" in setting.types or isinstance(path[-1], int)
+            before_each = "a dash" if is_list else f"a dash and '{path[-1]}:'"
+            yield leaf.message(path, f"several URLs in one value; write a list, with {before_each} before each URL")
+        if setting.marks & LIST_MARKS and leaf.plain and re.match(r"[-*•]\w", leaf.text()):
+            yield leaf.message(path, "in a list, write a dash and a blank before each entry")
         if _VARIABLE_AS_HOST.fullmatch(leaf.text()) and not setting.marks & _FREE_TEXT:
             yield leaf.message(path, "a host name has no $; for a variable, write ${NAME}")
         if leaf.plain and not leaf.text() and leaf.filled is None and shape.at(path[:-1]).marks & _DOCUMENTS:

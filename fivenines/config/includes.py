@@ -5,6 +5,7 @@ two files define is an error. Top-level keys that begin with ``x-`` only hold an
 """
 
 import glob
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -42,7 +43,7 @@ class Includes:
         own = {key: node for key, node in root.mapping().items() if not key.startswith(EXTENSION_PREFIX)}
         patterns = own.pop("include", None)
         tree = replace(root, value=own)
-        for pattern in patterns.as_list() if patterns and not patterns.is_null else ():
+        for pattern in _entries(patterns) if patterns and not patterns.is_null else ():
             for path in self._matches(pattern, file.parent, chain):
                 if path.resolve() not in self._seen:
                     self.files.append(path)
@@ -72,6 +73,15 @@ class Includes:
         if not names_found and (other := min(glob.glob("*.y*ml", root_dir=folder / base), default=None)):  # noqa: PTH207
             self.warnings.append(node.message(("include",), f"{pattern} matches no file, not even {base / other}"))
         yield from (folder / name for name in sorted(names_found) if not (folder / name).is_dir())
+
+
+def _entries(include: Node) -> Iterator[Node]:
+    """Yield each path. A path may have commas and blanks, so a text is split only after the ending of a YAML file."""
+    for entry in include.as_list():
+        if not isinstance(entry.value, str):
+            raise entry.error("include takes paths without keys", "write include: [first.yaml, second.yaml]")
+        lines = re.sub(r"(\.ya?ml)[,;\s]+", r"\1\n", entry.unfolded or entry.value)
+        yield from (replace(entry, value=line) for line in lines.rstrip("\n").split("\n"))
 
 
 def _read(path: Path, pattern: Node) -> str:

@@ -41,7 +41,10 @@ def _name_doubts(text: str, setting: SchemaShape) -> Iterator[str]:
     else:
         doubtful = [text] if len(split_names(text)) > 1 else []
     for name in doubtful:
-        yield f"{name!r} is read as one name; write several as [first, second], or put this one in quotes"
+        if re.search(r"<\S+@\S+>", name):
+            yield f"{name!r} is read as one name; write the address alone"
+        else:
+            yield f"{name!r} is read as one name; write several as [first, second], or put this one in quotes"
 
 
 def _timeout_doubt(text: str) -> str | None:

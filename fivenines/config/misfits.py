@@ -12,6 +12,7 @@ from cfa.incidents.silence import patterns_in
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 
@@ -88,6 +89,8 @@ def unknown_service(name: str, inventory: Inventory) -> str:
     """Say that there is no such service, and which one may be meant."""
     if name in inventory.renames.current and inventory.renames.name(name) in inventory.services:
         return f"the service '{name}' is now called '{inventory.renames.name(name)}'; write that"
+    if remedy := unknown_name_remedy(name):
+        return f"there is no service '{name}'; {remedy}"
     return f"there is no service '{name}'{nearest_name(name, inventory.services)}"
 
 

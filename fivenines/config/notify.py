@@ -93,8 +93,12 @@ class _Notice(BaseModel):
     @model_validator(mode="before")
     @classmethod
     def _require_one_kind(cls, value: Any) -> Any:
-        if not isinstance(value, dict) or len(value) != 1 or None in value.values():
-            raise ValueError(f"write one of {', '.join(cls.model_fields)} with its address: {{mail: ops@example.org}}")
+        remedy = f"write one of {', '.join(cls.model_fields)} with its address: {{mail: ops@example.org}}"
+        if isinstance(value, dict) and None in value.values():
+            cause = "a # begins a comment" if len(value) == 1 else "a comma within {…} begins a new key"
+            raise ValueError(f"{remedy}; a key here has no value ({cause})")
+        if not isinstance(value, dict) or len(value) != 1:
+            raise ValueError(remedy)
         return value
 
     @property

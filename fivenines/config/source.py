@@ -18,7 +18,7 @@ from fivenines_core.io.variable_secrets import secrets_of
 from fivenines_core.io.variables import Use, fill_variables
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home, values_of
-from fivenines_core.model.input_kinds import ListOf, Target
+from fivenines_core.model.input_kinds import LIST_MARKS
 from fivenines_core.model.masking import register_secrets, without_secrets
 
 
@@ -96,7 +96,7 @@ class Source:
 def _keep_lines_of_lists(tree: Node, shape: SchemaShape) -> None:
     """Put the line breaks back into each list that is written as lines without dashes."""
     for path, leaf in tree.leaves():
-        if leaf.unfolded and shape.at(path).marks & {ListOf.WORDS, ListOf.NAMES, ListOf.RECIPIENTS, Target.REPORTS}:
+        if leaf.unfolded and shape.at(path).marks & LIST_MARKS:
             leaf.value = leaf.unfolded
 
 

@@ -12,6 +12,7 @@ from fivenines.config.misfits import unknown_service
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Holds, NeededBy, Public
@@ -180,6 +181,6 @@ def _part_hint(name: str, inventory: Inventory) -> str:
     """Return the end of a message about an unknown name, which may be a tenant's or route's without its service."""
     with_parts = [service.name for service in inventory.services.values() if any(service.part_labels.values())]
     part = name.removeprefix("/")
-    if not with_parts or not part or "/" in part:
+    if not with_parts or not part or "/" in part or unknown_name_remedy(name):
         return ""
     return f" (a part is written after its service: {with_parts[0]}/{part})"

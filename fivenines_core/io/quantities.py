@@ -33,6 +33,8 @@ def parse_duration(text: str | float) -> float:
 
 
 def _remedy(text: str) -> str:
+    if re.match(r"PT?\d", text):
+        return "the form of ISO 8601 is not read, so write it like 15m or 1h30m"
     if re.search(r"\d\s*M\b", text):
         return "M may mean minutes or months, so write it like 10m or 30d"
     if re.search(r"(?i)month|year|\d\s*(mo|y)\b", text):

@@ -123,7 +123,7 @@ def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) ->
     if value.is_null and key[:1].isdigit():
         return "no such key; a comma within {…} begins a new key, so write decimals with a point, and lists in […]"
     if value.is_null:
-        return f"no such key (a comma within {{…}} begins a new key, so write lists in […]){suggestion}"
+        return f"no such key (a comma within {{…}} begins a new key, so write lists in […] and texts in quotes){suggestion}"
     return f"no such key{suggestion}"
 
 

@@ -74,6 +74,8 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
     remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ % , [ or {"
     if "escape" in str(error.problem) or "hex" in str(error.problem):
         remedy = "put a value with backslashes in single quotes"
+    elif re.search(r"""[:-] +(["'])[^"']*\1 *[^\s#,:}\]]""", written):
+        remedy = "text follows a closing quote, so put the whole value in quotes of the other kind"
     elif "${" in written:
         remedy = "within […] or {…}, put a value with ${NAME} in quotes"
     within = f" in what begins on line {begun}" if begun != line else ""
@@ -152,7 +154,10 @@ def _build_mapping(children: list[Node]) -> tuple[dict[str, Node], dict[str, int
     for key, value in zip(children[::2], children[1::2], strict=True):
         name = key.text()
         if name in lines:
-            raise key.error(f"'{name}' is written twice, on line {lines[name]} and line {key.line}", "join the two")
+            raise key.error(
+                f"'{name}' is written twice, on line {lines[name]} and line {key.line}",
+                "join the two, or in a list put a dash before each entry",
+            )
         if name == "<<" and key.plain:
             merged = value.as_list() + merged
         else:

@@ -83,6 +83,8 @@ class Target(Mark):
     REPORTS = auto()
 
 
+LIST_MARKS: frozenset[Mark] = frozenset({*ListOf, Target.REPORTS})
+
 Words = Annotated[tuple[Public, ...], ListOf.WORDS]
 Names = Annotated[tuple[Public, ...], ListOf.NAMES]
 Recipients = Annotated[tuple[Public, ...], ListOf.RECIPIENTS]

@@ -3,6 +3,7 @@
 import re
 
 _SEPARATOR = re.compile(r"[,;\n]")
+_AND = re.compile(r" (and|&) ")
 _DIRECTORY_NAME = re.compile(r"\w+=[^,]+(, ?\w+=[^,]+)+")
 _QUOTED_NAME = re.compile(r'"[^"<>]*"\s*(?=<)')
 _NAMED_ADDRESS = re.compile(r"(?:^|(?<=[,;\s]))[^<>@/,;\n]{0,200}<([^<>\s]+@[^<>\s]+)>")
@@ -19,12 +20,12 @@ def split_names(text: str) -> list[str]:
 
 
 def split_words(text: str) -> list[str]:
-    """Split at commas, semicolons, line breaks and blanks."""
+    """Split at commas, semicolons, line breaks, blanks and the word ``and``."""
     words = []
     for line in text.splitlines():
         # A URL's query may have any of these signs.
         has_query = re.search(r"\?\S*=", line)
-        words += [line.strip()] if has_query else _SEPARATOR.sub(" ", line).split()
+        words += [line.strip()] if has_query else _SEPARATOR.sub(" ", _AND.sub(" ", line)).split()
     return words
 
 
@@ -36,3 +37,14 @@ def split_recipients(text: str) -> list[str]:
 def without_display_names(text: str) -> str:
     """Replace each ``Ops <ops@example.org>`` by its address."""
     return _NAMED_ADDRESS.sub(r"\1", _QUOTED_NAME.sub("", text))
+
+
+def unknown_name_remedy(name: str) -> str | None:
+    """Return a remedy if a name that nothing has seems to be meant as several."""
+    if name.lower() == "all":
+        return "'all' is read as a name, so list the names, or leave the list out where that means all"
+    if re.search(r"[{}|]|^~", name):
+        return "braces and regular expressions are not expanded, so write each name, with commas between them"
+    if " " in name and "," not in name:
+        return "if these are several names, put commas between them"
+    return None

@@ -89,6 +89,12 @@ class Time(_Typed):
         self._warn_of_doubts(at, local, now)
         return at
 
+    def read_as_end(self, now: datetime, start: datetime) -> datetime:
+        """Return the end of a span that begins at ``start``, or exit with status 2."""
+        if re.fullmatch(r"\d{4}[-/]\d\d?[-/]\d\d?", self.text.strip()):
+            warn(self.flag, f"{self.text} is read as the start of that day, which is not included; add a time of day")
+        return self.read(now, after=start)
+
     def _with_ago(self) -> str:
         if self.may_be_age:
             with contextlib.suppress(ValueError):

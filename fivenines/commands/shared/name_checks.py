@@ -22,6 +22,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable,
 from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
 from fivenines.commands.shared.output import fail
+from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import OperationClass, Vantage
 
@@ -42,6 +43,10 @@ def suggest_names(value: str, names: Collection[str]) -> str:
     suggestion = "".join(
         f"Did you mean {by_lowercase[match]}? " for match in get_close_matches(value.casefold(), by_lowercase, n=1)
     )
+    if remedy := unknown_name_remedy(value):
+        suggestion += f"{remedy.capitalize()}. "
+    elif "," in value:
+        suggestion += "This option takes one name, so run the command once for each. "
     more = f" and {len(names) - MAX_NAMES_SHOWN:,} more" if len(names) > MAX_NAMES_SHOWN else ""
     return f"{suggestion}There are: {', '.join(sorted(names)[:MAX_NAMES_SHOWN]) or 'none'}{more}."
 
@@ -61,6 +66,8 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
+        if key == "service" and "/" in pattern:
+            fail(f"{pattern!r} is a part of a service. Write --scope table={pattern} for it.")
         tables = table_names(client, pattern) if key in ("table", "service") else set()
         names_with_counts = {service for table in tables if (service := service_of(table))}
         names_with_counts |= tables if key == "table" else set()

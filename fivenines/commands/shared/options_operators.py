@@ -10,8 +10,9 @@ import typer
 
 from fivenines.commands.display.views import mute_text
 from fivenines.commands.shared.connecting import find_instance, operator_client
-from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
+from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option, warn
 from fivenines.commands.shared.output import fail, print_json
+from fivenines.commands.shared.time_forms import parse_time
 from fivenines_core.model.name_lists import split_names
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
@@ -57,7 +58,7 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     scope: dict[str, str] = {}
     for pair in pairs or ():
         key, _, value = (part.strip() for part in pair.partition("="))
-        if not key or not value or re.search(r"[,;\s]\w+=", value):
+        if not key.isidentifier() or not value or re.search(r"[,;\s]\w+=", value):
             fail(f"Each --scope is one key=value, for example --scope service=shop --scope zone=berlin, not {pair!r}")
         if key in ("service", "team") and "[" not in value:  # within a pattern's brackets, a comma is a character
             value = ",".join(split_names(value)) or value
@@ -72,18 +73,25 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
 def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None, zone: tzinfo) -> dict[str, float]:
     """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):
-        fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
+        fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z. --start takes one time, not a range.")
     now = datetime.now(zone)
     begins = now
     fields = {}
     if start:
-        begins = start.read(now, after=now).astimezone(zone)
+        begins = start.read(now, after=now)
         fields["starts_at"] = begins.timestamp()
     if end is not None:
-        fields["ends_at"] = end.read(now, after=begins).timestamp()
+        fields["ends_at"] = _read_end(end, now, begins)
     if lasts is not None:
         fields["for_seconds"] = lasts.seconds()
     return fields
+
+
+def _read_end(end: Time, now: datetime, begins: datetime) -> float:
+    ends = end.read_as_end(now, begins.astimezone(now.tzinfo))
+    if parse_time(end.text, now, after=begins, zone_of_dates=begins.tzinfo).timestamp() != ends.timestamp():
+        warn(end.flag, f"{end.text} is read in {now.tzinfo}, unlike --start; add its zone, or use --for")
+    return ends.timestamp()
 
 
 def print_mutes(

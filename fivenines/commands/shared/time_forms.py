@@ -78,6 +78,10 @@ def _split_day(words: str) -> tuple[str, str]:
     match = _DAY_FIRST.fullmatch(words) or _DAY_LAST.fullmatch(words)
     if re.match(r"\d\d?[-/.]\d\d?[-/.]\d{4}|\d\d?/\d", words):
         raise ValueError("a date begins with the year")
+    if re.search(r"\b(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)", words):
+        raise ValueError("a date is written in digits, without the month's name")
+    if re.search(r"(gmt|utc) ?[-+]", words):
+        raise ValueError("an offset is written like +01:00, without GMT or UTC")
     if match is None:
         return "", words
     if match["clock"] == "midnight":

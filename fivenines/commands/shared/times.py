@@ -30,7 +30,7 @@ def read_past_range(start: Time, end: Time, zone: tzinfo) -> tuple[float, float]
     """Return both ends in epoch seconds. From ``23:00`` to ``01:00`` means the two hours that began most recently."""
     now = datetime.now(zone)
     first = start.read(now)
-    last = end.read(now, after=first)
+    last = end.read_as_end(now, first)
     if first.timestamp() >= last.timestamp():
         fail(f"{start.flag} must be before {end.flag}")
     return first.timestamp(), last.timestamp()

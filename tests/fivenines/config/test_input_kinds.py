@@ -109,7 +109,7 @@ def test_a_list_may_be_one_text(model, name):
 
 @pytest.mark.parametrize(("model", "name"), settings_of(ListOf.RECIPIENTS))
 def test_recipients_may_be_pasted_from_a_mail_program(model, name):
-    pasted = 'On Call <a@x.org>; "Doe, Jo" <b@x.org>, mailto:c@x.org d@x.org Eve <e@x.org>'
+    pasted = 'On Call <a@x.org>; "Doe, Jo" <b@x.org>, mailto:c@x.org and d@x.org Eve <e@x.org>'
     assert reader(model, name)(pasted) == tuple(f"{user}@x.org" for user in "abcde")
 
 
@@ -212,6 +212,14 @@ def test_a_warning_names_the_line_and_the_reading():
         ("teams: {a: {tickets: mon 9-17 sat}}", "'sat' has no times"),
         ("teams: {a: {escalate: {10m: b}}}", "known here: after, to"),
         ("teams: {a: {escalate: {after: 10m, to: b, c}}}", "write lists in […]"),
+        ("teams: {a: {tickets: daily 8-20 except sunday}}", "'except'"),
+        ("report:\n  to:\n    -a@x.org\n    -b@x.org", "a dash and a blank"),
+        ('report:\n  to: "Ann" <a@x.org>', "text follows a closing quote"),
+        ("report: {every: 1st of the month}", "name no day"),
+        (SHOP + "report: {services: shop blog}", "put commas between them"),
+        ("services: {a: {counters: {scrape: 'a:9090,9091'}}}", "9091 is a port without a host"),
+        ("notify:\n  webhook: http://a, http://b", "a dash and 'webhook:' before each URL"),
+        ("notify:\n  slack: #ops", "a # begins a comment"),
         ("report: {every: daily}", "at least a week"),
         ("defaults: {remind: 1 month}", "months and years differ"),
         ("console: {login: {user_header: X, trusted_proxies: nginx}}", "not an IP address"),
@@ -220,3 +228,10 @@ def test_a_warning_names_the_line_and_the_reading():
 )
 def test_a_refusal_names_its_cause(text, cause):
     assert cause in problem(text)
+
+
+@pytest.mark.parametrize("written", ["a.yaml, b c.yaml", "\n  a*\n  b*"])
+def test_included_files_may_share_a_text(tmp_path, written):
+    (tmp_path / "a.yaml").write_text(SHOP)
+    (tmp_path / "b c.yaml").write_text(SHOP.replace("shop", "blog"))
+    assert list(parse(f"include: {written}", str(tmp_path / "main.yaml")).services) == ["shop", "blog"]
