@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Self
 import msgspec
 
 from dashboards.console.banner import JUST_CLOSED_SECONDS
+from fivenines.clients.instance import WRONG_INSTANCE_REMEDY
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
@@ -351,5 +352,5 @@ def _rejection_reason(error: urllib.error.HTTPError) -> str:
     except (ValueError, AttributeError, OSError):
         reason = f"HTTP {error.code}"
     if error.code == 401:
-        reason += "; the token is the content of cfa.operator_token_file (give the configuration with --config)"
+        reason += f"; the token is the content of cfa.operator_token_file ({WRONG_INSTANCE_REMEDY})"
     return reason

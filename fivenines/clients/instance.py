@@ -14,6 +14,9 @@ from fivenines_core.model.listening import listener_url
 if TYPE_CHECKING:
     from fivenines.config import Config
 
+WRONG_INSTANCE_REMEDY = "run this in the folder in which fivenines was started, and with the same --config"
+"""A relative state folder or token file starts at the current folder, and not at the configuration's."""
+
 
 class LedgerAccess(msgspec.Struct, frozen=True, kw_only=True):
     """The address of a collector's ledger, and the files that a client needs for it."""

@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
-from fivenines.clients.instance import LedgerAccess
+from fivenines.clients.instance import WRONG_INSTANCE_REMEDY, LedgerAccess
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.secret_file import read_token
 
@@ -76,6 +76,8 @@ class LedgerClient:
             if method != "GET" and isinstance(error, aiohttp.ClientError | TimeoutError):
                 message += ". The collector may have recorded it all the same; see fivenines ledger exclude --list"
             raise LedgerRequestFailed(message) from error
+        if response.status == 401:
+            raise LedgerRequestFailed(f"HTTP 401: the collector needs collector.token_file; {WRONG_INSTANCE_REMEDY}")
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

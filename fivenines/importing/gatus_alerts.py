@@ -44,6 +44,8 @@ class Alerting:
             entry.notes.append("all its destinations are notified at the lowest of its failure thresholds")
         if any(reminders):
             entry.settings["remind"] = duration_text(min(filter(None, reminders)))
+        elif waits:
+            entry.settings["remind"] = "off"  # Gatus reminds nobody by default
 
     def _with_defaults(self, node: Node) -> Section:
         """Return an alert, completed by the ``default-alert`` of its provider."""

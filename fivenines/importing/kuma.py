@@ -77,4 +77,6 @@ def _add_destinations(entry: Entry, lineage: list[Settings], destinations: dict[
         else:
             entry.changes.append("its list of notifications, or that of its group, cannot be read")
     entry.destinations = [destination for key, destination in destinations.items() if key in wanted]
+    if entry.destinations:
+        entry.settings.setdefault("remind", "off")  # Kuma notifies once, unless it is told to resend
     entry.notes += [f"its notification {key} is not in the file" for key in sorted(wanted - destinations.keys())]

@@ -151,7 +151,9 @@ def _route(new: Mapping[Entry, Settings], existing: Settings, notes: list[str], 
     ]
     for entry, notices in own.items():
         if not notices and not present and any(own.values()):
-            entry.notes.append("it has no destination, so its pages go to the other destinations")
+            entry.changes.append("it has no destination, so its pages go to the other destinations")
+        if notices and any(notice not in _as_text(notices) for notice in present):
+            entry.changes.append("its pages also go to the other destinations in the file's notify")
         if rest := _unique([notice for notice in notices if notice not in shared and _as_text(notice) not in present]):
             new[entry]["notify"] = rest
     if any(notice not in _as_text(notices) for notice in present for notices in own.values()):

@@ -107,7 +107,7 @@ def _ntfy(section: Section, kind: str) -> Settings:
         query += "&auth=basic"
     server = _server(section.text("url") or "https://ntfy.sh", "ntfy", login)
     if "/" in server.partition("://")[2]:
-        raise ValueError("its url has a path, which Apprise would take for a topic; add an Apprise URL to notify")
+        raise ValueError("its url has a path, which Apprise would take for a topic; give ntfy a host name of its own")
     return _apprise(f"{server}/{_quoted(section, 'topic')}?{query}", kind)
 
 

@@ -50,7 +50,9 @@ def test_a_service_is_renamed_by_a_reload_and_restarted_without_was(tmp_path):
             assert setup.get("console", "/status/badges/shop/state.svg").count("market")
             shop.status = 200
             until(lambda: notifications(hook, "resolve"))
-        assert [(body["notify"], body["incident"]["id"]) for _, body in hook.posts if body["notify"] != "update"] == [
+        # A slow restart also sends a ticket about the gap.
+        posts = [body for _, body in hook.posts if body["incident"]["category"] != "monitoring"]
+        assert [(body["notify"], body["incident"]["id"]) for body in posts if body["notify"] != "update"] == [
             ("trigger", page),
             ("resolve", page),
         ]

@@ -22,6 +22,11 @@ class RunningSettings:
     comparisons: list[Comparison] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
 
+    @property
+    def has_engine(self) -> bool:
+        """True if an alarm engine has answered."""
+        return any(each.paging is not None for each in self.comparisons)
+
     def warnings(self, reload_command: str) -> Iterator[str]:
         """Yield a line, with its remedy, for each process that has other settings or could not be asked."""
         for each in self.comparisons:

@@ -87,6 +87,11 @@ def check(
         warnings += missing_tokens(loaded, sections)
     running = compare_with_running(path, loaded.state_dir) if path and loaded else RunningSettings()
     warnings += running.warnings(_reload_command(config, state_dir))
+    if asks and loaded and loaded.cfa.destinations and not (running.has_engine or running.errors):
+        warnings.append(
+            f"no alarm engine was found that runs this file with {loaded.state_dir.absolute()}, so a test page "
+            "proves only that its destination accepts it; start fivenines, or repeat this where it runs"
+        )
     print_warnings(warnings)
     if problems:
         may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks

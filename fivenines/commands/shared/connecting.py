@@ -13,6 +13,9 @@ from fivenines.commands.shared.output import fail
 from fivenines.commands.shared.unapplied_edit import warn_of_unapplied_edit
 from fivenines_core.io.secret_file import read_token
 
+OPERATOR_TIMEOUT_SECONDS = 15.0
+"""People act during an outage, which is when the alarm engine is busiest."""
+
 
 def find_instance(path: Path | None, state_dir: Path | None = None, *, warn_of_edit: bool = True) -> Instance:
     """Return the instance that ``--config``, ``--state-dir`` and ``--region`` choose, or exit with status 2."""
@@ -40,11 +43,11 @@ def operator_client(instance: Instance, url: str | None) -> AlarmEngineClient:
     token_file = instance.operator_token_file
     try:
         if token_file is None or not token_file.exists():
-            return reading_client(instance, url)
+            return reading_client(instance, url, OPERATOR_TIMEOUT_SECONDS)
         token = read_token(token_file)
     except OSError as error:
         cause = f"{token_file}: {error.strerror}" if error.strerror else error
         fail(f"Cannot read cfa.operator_token_file: {cause}. Run this as the user that runs the alarm engine.")
     except ValueError as error:
         fail(f"cfa.operator_token_file: {error}")
-    return AlarmEngineClient(url or instance.engine_url, token=token)
+    return AlarmEngineClient(url or instance.engine_url, OPERATOR_TIMEOUT_SECONDS, token)

@@ -74,7 +74,7 @@ def test_a_labelled_slo_applies_to_its_table_and_another_sets_the_default() -> N
         ("openslo/v1", "openslo.com/v2alpha", 1, "apiVersion"),
         ("kind: SLO\n", "", 1, "kind"),
         ("target: 0.99999", "target: 99.999", 21, "ratio above 0"),
-        ("target: 0.99999", "target: often", 21, "no number"),
+        ("target: 0.99999", "target: often", 21, "not a number"),
         ("target: 0.99999", "value: 0.9", 20, "without target"),
         ("target: 0.99999", "target: 0.95\n      op: lte\n      value: 200", 22, "threshold"),
         ("Occurrences", "Timeslices", 18, "Occurrences"),

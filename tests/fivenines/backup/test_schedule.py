@@ -88,7 +88,7 @@ def test_only_older_scheduled_backups_of_the_same_ledger_expire():
     [
         ("{to: 'gs://bucket'}", "s3://BUCKET/PREFIX"),
         ("{to: backups, every: 24}", "less than a minute"),
-        ("{to: backups, every: daily}", "not a duration"),
+        ("{to: backups, every: often}", "not a duration"),
         ("{to: backups, keep: 0}", "keep"),
         ("{to: backups, region: eu-west-1}", "belong to a bucket"),
         ("{to: backups, evry: 1d}", "every"),

@@ -217,7 +217,7 @@ def test_a_warning_names_the_line_and_the_reading():
         ('report:\n  to: "Ann" <a@x.org>', "text follows a closing quote"),
         ("report: {every: 1st of the month}", "name no day"),
         (SHOP + "report: {services: shop blog}", "put commas between them"),
-        ("services: {a: {counters: {scrape: 'a:9090,9091'}}}", "9091 is a port without a host"),
+        ("services: {a: {counters: {scrape: 'a:9090,9091', total: n, bad: a=b}}}", "9091 is a port without a host"),
         ("notify:\n  webhook: http://a, http://b", "a dash and 'webhook:' before each URL"),
         ("notify:\n  slack: #ops", "a # begins a comment"),
         ("report: {every: daily}", "at least a week"),

@@ -31,7 +31,7 @@ def test_healthy_checks_pass_and_the_test_page_arrives_with_its_resolution(tmp_p
         path = written(tmp_path, [{"kind": "http", "name": "shop", "url": shop.url()}], [{"kind": "webhook", "url": hook.url()}])  # fmt: skip
         done = RUN.invoke(app, ["config", "check", "--ask", "--config", path])
         assert done.exit_code == 0, done.output
-        check, destination = done.output.splitlines()[1:]
+        check, destination = done.stdout.splitlines()[1:]
         assert check.startswith(f"ok  shop     {shop.url()}  status 200, 5 bytes, ")
         assert destination.startswith("ok  webhook  a test page ")
         sent = hook.wait_for(2, 0)

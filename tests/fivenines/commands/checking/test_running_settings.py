@@ -105,3 +105,10 @@ def test_a_process_that_hangs_is_unknown_and_one_that_was_killed_is_not_running(
         hanging.listen()
         assert compare_with_running(FILE, STATE).errors == ["no answer from up.1 (timed out)"]
     assert not list(compare_with_running(FILE, STATE).warnings("reload"))
+
+
+@pytest.mark.parametrize(("kind", "is_warned"), [("cfa", False), ("collector", True)])
+async def test_a_test_page_without_an_alarm_engine_says_how_little_it_proves(kind, is_warned):
+    async with running(kind):
+        said = (await run("check", "--ask")).output
+    assert ("no alarm engine was found" in said) == is_warned
