@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS
 from benchmarks.target_files import free_port
-from fivenines.commands.setup import locations
+from fivenines.cli import app
 from fivenines_core.model.join_token import JoinToken
 from tests.processes import running
 from tests.simulated_monitor.scenario import service_name
@@ -73,7 +73,7 @@ def running_centre(folder: Path, names: list[str], webhook: str) -> Iterator[Cen
 
 
 def _add_location(config: Path, name: str) -> JoinToken:
-    result = CliRunner().invoke(locations.app, ["add", name, "--token-only", "--config", str(config)])
+    result = CliRunner().invoke(app, ["locations", "add", name, "--token-only", "--config", str(config)])
     if result.exit_code:
         raise ValueError(f"cannot add {name}: {result.output}") from result.exception
     return JoinToken.parse(result.stdout)
