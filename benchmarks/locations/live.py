@@ -19,6 +19,7 @@ from benchmarks.locations.centre import Centre, running_centre
 from benchmarks.locations.fleet import CHECKS, EVERY_SECONDS, LOCATIONS, PHASES, SCENARIO, Phase
 from benchmarks.locations.senders import Sender, follow_real_time
 from benchmarks.target_files import free_port
+from collector.ledger.housekeeping import RESEAL_SECONDS
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.wire.codec import decode_intervals
@@ -105,7 +106,7 @@ class Run:
                     self.figures["console_failures"] = self.figures.get("console_failures", 0) + 1
             await asyncio.sleep(max(0.1, due - time.time()))
 
-    async def _count_results(self) -> dict[str, float]:
+    async def _stored_results(self) -> Counter[tuple[str, Outcome]]:
         span = f"start={self.zero - 2 * fleet.AWAY_SECONDS:.0f}&end={time.time() + 1:.0f}"
         url = f"{self._centre.urls['collector']}/v1/intervals?{span}&by=zone"
         headers = bearer_header(self._centre.state_dir / "secrets" / "collector_token")
@@ -115,8 +116,17 @@ class Run:
         for row in rows:
             if row.series.level is Level.ATTEMPT:
                 stored.update({(row.series.zone, outcome): count for outcome, count in row.counts.items()})
+        return stored
+
+    async def _count_results(self) -> dict[str, float]:
         locations = [sender.location for sender in self._senders]
         sent = Counter({(each.name, outcome): count for each in locations for outcome, count in each.planned.items()})
+        stored = await self._stored_results()
+        if stored != sent:
+            # Results that arrive after their interval was sealed appear only with its next version.
+            print(f"  waiting for {(sent - stored).total()} late results to be sealed", file=sys.stderr)
+            await asyncio.sleep(1.5 * RESEAL_SECONDS)
+            stored = await self._stored_results()
         if stored != sent:
             raise ValueError(f"the ledger lacks {sent - stored}, and has {stored - sent} too many")
         return {"results_counted": stored.total(), "batches_repeated": sum(each.retries for each in self._senders)}
