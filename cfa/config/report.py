@@ -10,7 +10,7 @@ from pydantic import Field, field_validator, model_validator
 
 from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
 from cfa.config.report_schedule import ScheduleUnit, parse_every
-from fivenines_core.model.input_kinds import Calendar, ListOf, Names, Recipients
+from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, ListOf, Names, Recipients
 from fivenines_core.model.settings import Folder, Holds, Public, Url
 from fivenines_core.model.time_zones import TimeZone
 
@@ -68,7 +68,7 @@ class Schedule(Frozen):
         description="The time zone of the schedule and of the report's weeks and days. If omitted, the top-level "
         "`time_zone` applies.",
     )
-    formats: Annotated[tuple[Format, ...], ListOf.WORDS] = Field(
+    formats: Annotated[tuple[Format, ...], ListOf.WORDS, MAY_BE_EMPTY] = Field(
         (),
         description="The formats to write in addition to html. Defaults to xlsx, csv and json, and also pdf if "
         "the pdf extra is installed.",

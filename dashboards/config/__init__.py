@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, IPvAnyNetwork
 from pydantic.json_schema import SkipJsonSchema
 
-from fivenines_core.model.input_kinds import ListOf, Names
+from fivenines_core.model.input_kinds import MAY_BE_EMPTY, ListOf, Names
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
@@ -57,7 +57,9 @@ class ProxyLogin(Frozen):
     trusted_proxies: Annotated[tuple[IPvAnyNetwork, ...], BeforeValidator(_networks), ListOf.WORDS] = Field(
         min_length=1, description="The addresses or networks from which these headers count."
     )
-    operators: Names = Field((), description="The users and groups that may act. Everybody else may read.")
+    operators: Annotated[Names, MAY_BE_EMPTY] = Field(
+        (), description="The users and groups that may act. Everybody else may read."
+    )
     token_file: TokenFile | None = Field(
         None, description="The file of cfa.operator_token_file, with which the console acts for them. `up` sets it."
     )

@@ -48,7 +48,9 @@ def parse_time_of_day(text: str) -> dt.time:
 def parse_weekday(word: str) -> int:
     """Return 0 for ``Monday``, ``Mon.``, ``M`` or ``mondays``, and so on. Raises ``ValueError``."""
     start = word.lower().rstrip(".:")
-    names = [name for name in WEEKDAYS if f"{name}s".startswith(start)]
+    if len(start) > len("wed"):
+        start = start.removesuffix("s")
+    names = [name for name in WEEKDAYS if name.startswith(start)]
     if not start or not names:
         raise ValueError(f"'{word}' is not the English name of a day")
     if len(names) > 1:

@@ -88,3 +88,6 @@ LIST_MARKS: frozenset[Mark] = frozenset({*ListOf, Target.REPORTS})
 Words = Annotated[tuple[Public, ...], ListOf.WORDS]
 Names = Annotated[tuple[Public, ...], ListOf.NAMES]
 Recipients = Annotated[tuple[Public, ...], ListOf.RECIPIENTS]
+
+MAY_BE_EMPTY = BeforeValidator(lambda value: [] if value == "" else value)
+"""For the lists in which releases have accepted an empty text, such as ``${OPERATORS:-}``."""

@@ -103,6 +103,9 @@ def test_a_list_may_be_one_text(model, name):
     for separator in (",", ", ", "; ", "\n", ",\n"):
         assert read(separator.join(entries)) == read(entries)
         assert read(separator.join(entries) + separator) == read(entries)
+    if name in ("operators", "formats"):  # as released
+        assert read("") == ()
+        return
     with pytest.raises(ValueError, match="at least one"):
         read("")
 
@@ -188,7 +191,13 @@ def test_office_hours_have_many_spellings(hours):
 
 @pytest.mark.parametrize(
     ("written", "plain"),
-    [("weekly", "monday 08:00"), ("week", "mon"), ("Monthly", "month"), ("weekly on Fri at 5 p.m.", "friday 17:00")],
+    [
+        ("weekly", "monday 08:00"),
+        ("week", "mon"),
+        ("Weds", "wednesday"),
+        ("Monthly", "month"),
+        ("weekly on Fri at 5 p.m.", "friday 17:00"),
+    ],
 )
 def test_a_schedule_has_many_spellings(written, plain):
     assert parse_every(written) == parse_every(plain)
