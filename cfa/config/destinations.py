@@ -158,9 +158,7 @@ class SmtpConfig(Frozen):
             raise ValueError("username and password_file belong together; password can take the file's place")
         for address in (self.sender, *self.recipients):
             if not is_mail_address(address):
-                raise ValueError(
-                    f"{address!r} is not a mail address; write it like ops@example.org, without a name that has a comma"
-                )
+                raise ValueError(f"{address!r} is not a mail address; write it like ops@example.org, without a name")
         return self
 
 

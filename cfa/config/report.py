@@ -48,9 +48,7 @@ class Receiver(Frozen):
             checked_url(self.endpoint_url)
         for address in self.addresses:
             if not is_mail_address(address):
-                raise ValueError(
-                    f"{address!r} is not a mail address; write it like boss@example.org, without a name that has a comma"
-                )
+                raise ValueError(f"{address!r} is not a mail address; write it like boss@example.org, without a name")
         return self
 
 

@@ -31,7 +31,7 @@ def split_words(text: str) -> list[str]:
 
 def split_recipients(text: str) -> list[str]:
     """Return the bare addresses in a text such as ``Ops <ops@example.org>; mailto:ann@example.org``."""
-    return [word.removeprefix("mailto:") for word in split_words(without_display_names(text))]
+    return [word.removeprefix("mailto:").rstrip(".") for word in split_words(without_display_names(text))]
 
 
 def without_display_names(text: str) -> str:

@@ -73,7 +73,8 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
 def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None, zone: tzinfo) -> dict[str, float]:
     """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):
-        fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z. --start takes one time, not a range.")
+        hint = "; --start takes one time, not a range" if start and end is None else ""
+        fail(f"say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z{hint}")
     now = datetime.now(zone)
     begins = now
     fields = {}

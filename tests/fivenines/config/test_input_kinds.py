@@ -112,7 +112,7 @@ def test_a_list_may_be_one_text(model, name):
 
 @pytest.mark.parametrize(("model", "name"), settings_of(ListOf.RECIPIENTS))
 def test_recipients_may_be_pasted_from_a_mail_program(model, name):
-    pasted = 'On Call <a@x.org>; "Doe, Jo" <b@x.org>, mailto:c@x.org and d@x.org Eve <e@x.org>'
+    pasted = 'On Call <a@x.org>; "Doe, Jo" <b@x.org>, mailto:c@x.org and d@x.org Eve <e@x.org>.'
     assert reader(model, name)(pasted) == tuple(f"{user}@x.org" for user in "abcde")
 
 
