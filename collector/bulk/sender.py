@@ -56,15 +56,27 @@ class CounterSender:
         await self._session.close()
 
     async def run(self, every_seconds: float = 10.0) -> None:
-        """Flush every ``every_seconds`` until cancelled."""
-        while True:
-            await asyncio.sleep(every_seconds - self._clock() % every_seconds)
-            await self.flush()
+        """Send the new counts every ``every_seconds`` until cancelled."""
+        # Batches are cut on time even while the collector is down. Otherwise all that is counted meanwhile
+        # would be dated at its return.
+        async with asyncio.TaskGroup() as tasks:
+            sending = tasks.create_task(self._send_batches())
+            while True:
+                await asyncio.sleep(every_seconds - self._clock() % every_seconds)
+                self._cut_batches()
+                if sending.done():
+                    sending = tasks.create_task(self._send_batches())
 
     async def flush(self) -> None:
         """Send everything counted so far and wait until it is acknowledged, however long the collector is down."""
+        self._cut_batches()
+        await self._send_batches()
+
+    def _cut_batches(self) -> None:
         now = self._clock()
         self.outgoing.cut(int(now), sent_at=now)
+
+    async def _send_batches(self) -> None:
         pause = PAUSE_SECONDS
         while (body := self.outgoing.next()) is not None:
             status, response = await self._post(body)

@@ -127,3 +127,29 @@ async def test_a_sender_waits_for_its_collector(config_of: Callable[..., Collect
                 path = f"/v1/counters/intervals?start={time.time() - 600}&end={time.time() + 1}&table=orders-1"
                 _, rows = await client.get(path)
                 assert sum(row["counts"]["success"] for row in rows) == 5 * (n + 1)
+
+
+async def test_counts_keep_their_interval_while_the_collector_is_down(config_of):
+    config = config_of()
+    first = int(time.time()) // 300 * 300 - 900
+    now = first
+    url = f"http://{config.host}:{config.port}"
+    async with CounterSender(url, host="lb-7", zone="az1", clock=lambda: now) as sender, asyncio.timeout(30):
+
+        async def wait_for_batches(count):
+            while sender.outgoing.waiting != count:
+                await asyncio.sleep(0.01)
+
+        number = sender.outgoing.number(series(1))
+        sending = asyncio.create_task(sender.run(every_seconds=0.03125))
+        for interval in range(3):
+            now = first + 300 * interval
+            sender.outgoing.add("timeout", number, 10**interval)
+            await wait_for_batches(interval + 1)
+        async with running(config) as client:
+            await wait_for_batches(0)
+            _, rows = await client.get(f"/v1/counters/intervals?start={first}&end={first + 900}&table=orders-1")
+        sending.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await sending
+    assert {row["start"] - first: row["counts"]["timeout"] for row in rows} == {0: 1, 300: 10, 600: 100}
