@@ -10,10 +10,9 @@ import msgspec
 
 from collector.ledger import schema
 from fivenines_core.io import data_folder
-from fivenines_core.io.private_files import is_open_to_all, make_database_private
+from fivenines_core.io.private_files import IN_MEMORY, is_open_to_all, make_database_private
 from fivenines_core.wire.series import Series
 
-_IN_MEMORY = Path(":memory:")
 FILE_NAME = "ledger.db"
 _STAND_IN_ROWS = {
     **dict.fromkeys(("identity", "senders", "health_spans", "exclusions", "streams", "series", "sqlite_sequence"), ""),
@@ -68,7 +67,7 @@ def lock(folder: Path) -> IO[str]:
 def open_for_writing(path: Path) -> sqlite3.Connection:
     """Open the write connection, creating or upgrading the tables; raises :class:`LedgerError` for an unusable file."""
     # The ledger quotes the services' responses. A closed folder protects it, and may be shared with a group on purpose.
-    if path != _IN_MEMORY and is_open_to_all(path.parent):
+    if is_open_to_all(path.parent):
         make_database_private(path)
     database: sqlite3.Connection | None = None
     try:
@@ -111,7 +110,7 @@ def open_stand_in(path: Path, name: str) -> sqlite3.Connection:
 
     Damaged tables stay empty. ``name`` is the ledger's name according to its journal, or an empty string.
     """
-    database = open_for_writing(_IN_MEMORY)
+    database = open_for_writing(IN_MEMORY)
     database.execute("PRAGMA locking_mode = EXCLUSIVE")  # needs no file for the WAL's index
     if path.exists() and path.stat().st_size:
         if name:

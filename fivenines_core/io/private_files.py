@@ -7,12 +7,17 @@ from pathlib import Path
 
 logger = logging.getLogger("fivenines")
 
+IN_MEMORY = Path(":memory:")
+"""SQLite's name for a database that has no file."""
+
 
 def make_database_private(path: Path) -> None:
     """Leave an SQLite file, its side files and its damaged copies to their owner. Call this before connecting.
 
     A missing file is created, because SQLite would follow the umask. Later side files inherit its mode.
     """
+    if path == IN_MEMORY:
+        return
     path = path.resolve()  # SQLite keeps the side files beside a link's target
     with contextlib.suppress(OSError):  # it exists, or SQLite will say why it cannot
         # An existing file is not opened: closing it would release this process's locks on it.

@@ -3,7 +3,6 @@
 import asyncio
 import time
 from contextlib import AsyncExitStack
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -15,6 +14,7 @@ from cfa.feeds.port import Feed
 from cfa.incidents.notification import Notification
 from cfa.process import AlarmEngine, Ports, build
 from cfa.state.database import StateStore
+from fivenines_core.io.private_files import IN_MEMORY
 
 DELIVERY_SECONDS = 0.02
 
@@ -62,7 +62,7 @@ class SimulatedAlarmEngine:
         )
         config.data_dir.mkdir(parents=True, exist_ok=True)
         stack = AsyncExitStack()
-        store = stack.enter_context(StateStore(Path(":memory:")))
+        store = stack.enter_context(StateStore(IN_MEMORY))
         return cls(store, await stack.enter_async_context(build(config, store, ports)), stack)
 
     async def stop(self) -> None:

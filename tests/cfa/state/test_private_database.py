@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from cfa.state.database import StateStore
+from fivenines_core.io.private_files import IN_MEMORY
 
 
 @pytest.fixture
@@ -47,3 +48,10 @@ def test_a_volume_with_fixed_modes_is_a_warning(path, monkeypatch, caplog):
     with StateStore(path) as store:
         assert not store.is_in_memory
     assert "to other accounts" in caplog.text
+
+
+def test_a_database_in_memory_leaves_no_file_in_the_working_folder(tmp_path, monkeypatch):
+    """A simulated drill uses one."""
+    monkeypatch.chdir(tmp_path)
+    with StateStore(IN_MEMORY):
+        assert list(tmp_path.iterdir()) == []
