@@ -157,7 +157,7 @@ class ZoneProcess:
             self.faults,
             self._open_node,
             tuple(node.name for node in self.zone.nodes),
-            {router.name: lambda router=router: self._serve_router(router) for router in self.zone.routers},  # type: ignore[misc]
+            {router.name: lambda router=router: self._serve_router(router) for router in self.zone.routers},
             self._serve_node,
         )
         self.actions = FaultActions(self.zone, self.components, self.faults)

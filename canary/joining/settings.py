@@ -65,7 +65,7 @@ def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permiss
         name: MonitoredService(name=name, **msgspec.structs.asdict(timing)) for name, timing in share.services.items()
     }
     location = assignment.location
-    own = {
+    own: dict[str, Any] = {
         "zones": (location,),
         "hosts_per_zone": 1,
         "checks": checks,

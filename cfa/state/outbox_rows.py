@@ -84,7 +84,8 @@ class OutboxRows:
         counts: dict[str, Counter[str]] = {}
         for destination, kind, n, restored_at in rows:
             skipped = Counter(dict.fromkeys(get_args(NotificationKind), int(restored_at or 0)))
-            counts[destination] = counts.get(destination, skipped) | Counter({kind: n})
+            highest = counts.setdefault(destination, skipped)
+            highest |= Counter({kind: n})
         return counts
 
     def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
@@ -160,12 +161,13 @@ class OutboxRows:
             "AND delivered_at IS NOT NULL GROUP BY told.incident",
             (since, destination),
         )
-        latest = [(decode_notification(body), *others) for body, *others in rows]
-        return [
-            (delivered_at, each)
-            for each, number, closed_at, delivered_at in latest
-            if (each.at >= since if each.is_end else closed_at is None) and not self._is_superseded(each, number)
-        ]
+        latest = []
+        for body, number, closed_at, delivered_at in rows.fetchall():
+            notification = decode_notification(body)
+            is_current = notification.at >= since if notification.is_end else closed_at is None
+            if is_current and not self._is_superseded(notification, number):
+                latest.append((delivered_at, notification))
+        return latest
 
     def _is_superseded(self, notification: Notification, number: int) -> bool:
         later = self._db.execute(

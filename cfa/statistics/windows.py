@@ -266,7 +266,8 @@ class RollingWindows:
         """Sum the newest ``slots`` buckets of ring ``i``, including the current one."""
         now, count = self._current_buckets[i], min(RESOLUTIONS[i].slots, slots)
         if now is None:
-            return np.zeros_like(self.sums[0][nodes])
+            zeros: Counts = np.zeros_like(self.sums[0][nodes])
+            return zeros
         rows = [(now - back) % RESOLUTIONS[i].slots for back in range(count)]
         ring, columns = self._rings[i], self._columns[nodes]
         if isinstance(nodes, slice):

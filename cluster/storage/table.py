@@ -240,7 +240,8 @@ class ItemTable:
         self._open.append((sql, values))
 
     def _rows(self, sql: str, values: Sequence[Any] = ()) -> list[Any]:
-        return self._look(lambda db: db.execute(sql, values).fetchall())
+        rows: list[Any] = self._look(lambda db: db.execute(sql, values).fetchall())
+        return rows
 
     def _run(self, sql: str, values: Sequence[Any] = ()) -> None:
         """A change, in the open transaction; the first one opens it: one that only reads would keep the log from beginning anew."""

@@ -130,7 +130,8 @@ class SeriesDictionary:
 
 def make_keys(tables: NDArray[Any], shapes: NDArray[Any]) -> Keys:
     """Combine table numbers and shape numbers into series keys."""
-    return (tables.astype(np.uint64) << np.uint64(32)) | shapes.astype(np.uint64)
+    keys: Keys = (tables.astype(np.uint64) << np.uint64(32)) | shapes.astype(np.uint64)
+    return keys
 
 
 def split_keys(keys: Keys) -> tuple[Ids, Ids]:

@@ -50,7 +50,7 @@ class _IndentingDumper(yaml.SafeDumper):
 class _PositionLoader(yaml.SafeLoader):
     """A YAML loader whose aliases have their own position, instead of that of their anchor."""
 
-    def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:
+    def compose_node(self, parent: yaml.Node | None, index: yaml.Node | int | None) -> yaml.Node:
         event = self.peek_event()  # type: ignore[no-untyped-call]
         node = super().compose_node(parent, index)
         if isinstance(event, yaml.AliasEvent):

@@ -63,8 +63,10 @@ def _service_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 def _table_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     for number, route in enumerate(cfa.routes):
-        for keys, names in ((("tables",), route.tables), (("scope", "table"), route.scope.get("table", ()))):
-            yield from ((("cfa", "routes", number, *keys, index), name) for index, name in enumerate(names))
+        for index, name in enumerate(route.tables):
+            yield ("cfa", "routes", number, "tables", index), name
+        for index, name in enumerate(route.scope.get("table", ())):
+            yield ("cfa", "routes", number, "scope", "table", index), name
     for key, objectives in (("tables", cfa.objectives.tables), ("slow", cfa.objectives.slow)):
         yield from ((("cfa", "objectives", key, name), name) for name in objectives)
 

@@ -341,7 +341,7 @@ class ScopeScan:
         width = self._count_bins.shape[1]
         tables = []
         for counts in (self.f, self.n):
-            flat = np.bincount(bins, np.repeat(counts[rows], width), length)
+            flat = np.bincount(bins, np.repeat(counts[rows], width), length).astype(np.float64, copy=False)
             sums = flat.reshape(-1, 2, 2)[: self._scope_count]
             sums = np.concatenate([sums.sum(axis=1, keepdims=True), sums], axis=1)
             tables.append(np.concatenate([sums.sum(axis=2, keepdims=True), sums], axis=2))

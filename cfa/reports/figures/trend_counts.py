@@ -3,7 +3,7 @@
 The input arrives in chunks. Memory grows with services × weeks, not with the number of intervals.
 """
 
-from typing import NamedTuple, Self
+from typing import Any, NamedTuple, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -82,10 +82,9 @@ class TrendCounts:
 
     def _make_room(self) -> None:
         if (missing := len(self._rows) - len(self._sums)) > 0:
-            self._sums, self._bad_by_hour, self._has_failed = (
-                np.concatenate([array, np.zeros((missing, *array.shape[1:]), array.dtype)])
-                for array in (self._sums, self._bad_by_hour, self._has_failed)
-            )
+            self._sums = _with_empty_rows(self._sums, missing)
+            self._bad_by_hour = _with_empty_rows(self._bad_by_hour, missing)
+            self._has_failed = _with_empty_rows(self._has_failed, missing)
 
     def _row_of(self, key: TotalKey) -> int:
         if not is_counted(key) or (key.table is None and is_check(key.operation)):
@@ -124,3 +123,7 @@ class TrendCounts:
     def _sum_between(self, row: int, edges: list[int]) -> Ints:
         sums: Ints = np.add.reduceat(self._sums[row], np.searchsorted(self._edges, edges[:-1]), axis=1)
         return sums
+
+
+def _with_empty_rows(array: NDArray[Any], count: int) -> NDArray[Any]:
+    return np.concatenate([array, np.zeros((count, *array.shape[1:]), array.dtype)])
