@@ -46,6 +46,8 @@ def parse_proxy(url: str) -> ProxyUrl:
 
 
 def _validate_proxy(url: str) -> str:
+    if url.lower() in ("none", "no", "off", "false", "direct"):
+        raise ValueError("to use no proxy, write null")
     parse_proxy(url)
     return url
 

@@ -5,8 +5,8 @@ from typing import Annotated
 from pydantic import AfterValidator, Field, model_validator
 
 from cfa.config.destinations import Frozen
-from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling
-from fivenines_core.model.input_kinds import Words
+from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling, refuse_time_zone
+from fivenines_core.model.input_kinds import Calendar, Words
 from fivenines_core.model.settings import Holds
 from fivenines_core.model.time_zones import TimeZone
 
@@ -14,6 +14,7 @@ DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
 def _clock_time(text: str) -> str:
+    refuse_time_zone(text)
     return f"{parse_time_of_day(text):%H:%M}"
 
 
@@ -25,7 +26,7 @@ def _day_names(words: tuple[str, ...]) -> tuple[str, ...]:
 class FireDrill(Frozen):
     """A scheduled test page that takes the same routes, outbox and destinations as a real one."""
 
-    at: Annotated[str, AfterValidator(_clock_time)] = Field(
+    at: Annotated[str, AfterValidator(_clock_time), Calendar.TIME_OF_DAY] = Field(
         "10:00",
         description="The time of day at which the test page is sent.",
     )

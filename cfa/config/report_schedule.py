@@ -4,7 +4,13 @@ import datetime as dt
 import re
 from typing import Literal, NamedTuple, get_args
 
-from fivenines_core.model.clock_times import parse_time_of_day, parse_weekday, plain_spelling, refuse_time_zone
+from fivenines_core.model.clock_times import (
+    parse_time_of_day,
+    parse_weekday,
+    plain_spelling,
+    refuse_time_zone,
+    time_of_day_doubt,
+)
 
 ScheduleUnit = Literal["week", "month", "quarter", "year"]
 _UNITS: dict[str, ScheduleUnit] = {unit + end: unit for unit in get_args(ScheduleUnit) for end in ("", "s", "ly")}
@@ -30,10 +36,12 @@ def parse_every(text: str) -> Every:
 
 
 def schedule_doubt(text: str) -> str | None:
-    """Return a warning if the hour of a valid schedule may be meant as a day of the month."""
+    """Return a warning if the time in a valid schedule may be meant as another time, or as a day of the month."""
     every = parse_every(text)
+    if every.unit == "week" and "midnight" in text.lower():
+        return "midnight is read as the start of that day; write 00:00, with the next day if you mean its end"
     if every.unit == "week" or not re.fullmatch(r"\D+(?<!\bat) \d\d?", text.strip().lower()):
-        return None
+        return time_of_day_doubt(text)
     return (
         f"this is read as the first day of each {every.unit} at {every.time:%H:%M}; "
         f"the day cannot be chosen, so write '{every.unit} {every.time:%H:%M}' or '{every.unit}'"

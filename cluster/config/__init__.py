@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from fivenines_core.model.input_kinds import ListOf, Words
+from fivenines_core.model.input_kinds import Duration, ListOf, Words
 from fivenines_core.model.settings import Folder, NeededBy, Public, SecretFile, TokenFile, Url
 
 
@@ -87,7 +87,7 @@ class ArchiveConfig(Frozen):
     seal_bytes: int = Field(4 * 1024 * 1024, ge=1024, description="A segment is sealed when it reaches this size.")
     seal_entries: int = Field(5000, ge=1, le=10_000, description="A segment is sealed when it has this many entries.")
     snapshot_segments: int = Field(100, ge=1, description="The number of segments between two snapshots of the rows.")
-    retention_days: float | None = Field(
+    retention_days: Annotated[float | None, Duration.RETENTION] = Field(
         35.0, gt=0, description="How far back a restore is possible. With null, there is no limit."
     )
     wal_budget_bytes: int = Field(

@@ -20,6 +20,7 @@ from collector.config.customers import CustomersConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.config.remote_write import RemoteWriteConfig
 from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
+from fivenines_core.model.input_kinds import Duration
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
@@ -129,7 +130,7 @@ class CollectorConfig(BaseModel):
         gt=0,
         description="Results that arrive later than this are rejected.",
     )
-    failure_retention_seconds: float = Field(
+    failure_retention_seconds: Annotated[float, Duration.RETENTION] = Field(
         30 * 86400.0,
         gt=0,
         description="How long the details of failed attempts are kept. The attempts are still counted after their "
@@ -142,7 +143,7 @@ class CollectorConfig(BaseModel):
         "deleted, oldest first; the first and last of each outage and one for each hour stay. If that is not enough, "
         "the oldest details are deleted. Counts never change.",
     )
-    interval_retention_seconds: float = Field(
+    interval_retention_seconds: Annotated[float, Duration.RETENTION] = Field(
         400 * 86400.0,
         gt=0,
         description="How long the ledger keeps request counts, counts of unobserved probes (planned, but without "

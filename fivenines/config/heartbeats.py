@@ -20,6 +20,12 @@ def _parse_duration(value: Any) -> float:
     return seconds
 
 
+def _refuse_other_methods(value: object) -> object:
+    if value not in ("POST", None):
+        raise ValueError("write 'POST' to accept nothing else, or remove methods to accept GET, HEAD and POST")
+    return value
+
+
 _Duration = Annotated[float, BeforeValidator(_parse_duration, json_schema_input_type=str | float), Duration.MINUTES]
 
 
@@ -40,7 +46,7 @@ class JobHeartbeat(BaseModel):
     grace: Annotated[_Duration, Holds.PUBLIC] = Field(
         DEFAULT_GRACE_SECONDS, description="How late a ping may be, and how long a run may take after /start."
     )
-    methods: Literal["POST"] | None = Field(
+    methods: Annotated[Literal["POST"] | None, BeforeValidator(_refuse_other_methods)] = Field(
         None, description="POST refuses other requests, such as a link preview's. By default GET and HEAD count too."
     )
     token_file: Annotated[TokenFile | None, NeededBy.NOTIFICATIONS] = Field(

@@ -221,6 +221,7 @@ def uptime_problems(inventory: Inventory) -> Iterator[AlertProblem]:
 
 
 def _unknown_service(name: str, names: Collection[str]) -> str:
-    close = difflib.get_close_matches(name, names, n=1)
-    remedy = f"did you mean '{close[0]}'?" if close else "add it to services, or remove it here"
+    by_lowercase = {known.casefold(): known for known in names}
+    close = difflib.get_close_matches(name.casefold(), by_lowercase, n=1)
+    remedy = f"did you mean '{by_lowercase[close[0]]}'?" if close else "add it to services, or remove it here"
     return f"there is no service '{name}'; {remedy}"

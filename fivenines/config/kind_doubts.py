@@ -9,6 +9,7 @@ from cfa.config.report_schedule import schedule_doubt
 from fivenines.config.report_targets import is_unmistakable, split_targets, target_settings
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import Node
+from fivenines_core.model.clock_times import time_of_day_doubt
 from fivenines_core.model.input_kinds import Calendar, Duration, ListOf, Target
 from fivenines_core.model.name_lists import split_names, split_words
 from fivenines_core.model.settings import Mark
@@ -17,6 +18,7 @@ from fivenines_core.model.time_zones import time_zone_doubt
 MAX_BARE_TIMEOUT_SECONDS = 120
 MAX_LIKELY_MINUTES = 240
 MINUTES_OF_A_DAY = 1440
+MAX_DAYS_OF_A_MONTH = 31
 MIN_INTERVAL_MS = 100
 _BARE_NUMBER = re.compile(r"[0-9]{1,9}(\.[0-9]+)?")
 
@@ -56,6 +58,8 @@ def _timeout_doubt(text: str) -> str | None:
 def _seconds_doubt(text: str) -> str | None:
     if (match := re.fullmatch(r"([0-9]{1,9}) ?ms", text)) and 0 < int(match[1]) < MIN_INTERVAL_MS:
         return f"{text} means milliseconds; for minutes write {match[1]}m"
+    if re.fullmatch(r"[1-5]", text):  # other monitors count their intervals in minutes
+        return f"{text} is read as seconds; write {text}s or {text}m"
     is_like_milliseconds = _BARE_NUMBER.fullmatch(text) and float(text) % 500 == 0 and float(text) % 3600 != 0
     return f"{text} is read as seconds; write {text}ms or {text}s" if is_like_milliseconds else None
 
@@ -64,6 +68,13 @@ def _minutes_doubt(text: str) -> str | None:
     if _BARE_NUMBER.fullmatch(text) and (0 < float(text) <= MAX_LIKELY_MINUTES or float(text) == MINUTES_OF_A_DAY):
         return f"{text} is read as seconds; write {text}s, {text}m or {text}h"
     return _seconds_doubt(text)
+
+
+def _retention_doubt(text: str) -> str | None:
+    if match := re.fullmatch(r"([0-9]{1,9}) ?m", text):
+        days = int(match[1]) * MAX_DAYS_OF_A_MONTH
+        return f"{text} is read as minutes, and older records are deleted; write {match[1]}min, or for months {days}d"
+    return None
 
 
 def _one_place_doubt(text: str) -> str | None:
@@ -89,6 +100,8 @@ _DOUBTS: dict[Mark, Callable[[str], str | None]] = {
     Duration.TIMEOUT: _timeout_doubt,
     Duration.SECONDS: _seconds_doubt,
     Duration.MINUTES: _minutes_doubt,
+    Duration.RETENTION: _retention_doubt,
+    Calendar.TIME_OF_DAY: time_of_day_doubt,
     Calendar.HOURS: hours_doubt,
     Calendar.SCHEDULE: schedule_doubt,
     Calendar.TIME_ZONE: time_zone_doubt,

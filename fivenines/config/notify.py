@@ -65,16 +65,28 @@ def _expand_mail(value: Any) -> dict[str, Any]:
     recipients = ListOf.RECIPIENTS.entries(as_list(values.get("to") or []))
     if not recipients:
         raise ValueError("name a recipient: {to: ops@example.org, server: mail.example.org}")
-    server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
-    host = server.hostname or ""
-    security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
     login = str(values.get("username"))  # Microsoft 365 lets a login send only as itself
     sender = login if is_mail_address(login) else f"fivenines@{str(recipients[0]).rpartition('@')[2]}"
-    smtp = {"host": host, "port": server.port, "security": security, "sender": values.get("from", sender)}
+    smtp = _mail_server(str(values.get("server", "127.0.0.1"))) | {"sender": values.get("from", sender)}
     smtp_keys = ("security", "username", "password", "password_file", "ca_file")
     smtp_overrides = {key: values[key] for key in smtp_keys if key in values}
     others = {key: value for key, value in values.items() if key not in (*smtp_overrides, "to", "server", "from")}
     return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
+
+
+def _mail_server(text: str) -> dict[str, Any]:
+    """Return the host, port and security of ``HOST`` or ``HOST:PORT``, which may follow ``smtp://`` or ``smtps://``."""
+    server = urlsplit(text if "://" in text else f"//{text}")
+    if server.scheme not in ("", "smtp", "smtps"):
+        raise ValueError(f"write the server as HOST or HOST:PORT, without {server.scheme}://")
+    if server.scheme and (server.username is not None or server.path.strip("/") or server.query):
+        raise ValueError("the server takes only a host and a port; for a login, add username and password_file")
+    host = server.hostname or ""
+    if server.scheme == "smtps":
+        return {"host": host, "port": server.port or SMTPS_PORT, "security": "tls"}
+    if is_loopback(host):
+        return {"host": host, "port": server.port, "security": "plain"}
+    return {"host": host, "port": server.port, "security": "tls" if server.port == SMTPS_PORT else "starttls"}
 
 
 Mail = Annotated[

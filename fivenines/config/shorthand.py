@@ -20,6 +20,7 @@ from fivenines.config.report import Reports
 from fivenines.config.services import Services, expand_services
 from fivenines.config.teams import Teams, routes_to
 from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.settings import Holds, NeededBy
 from fivenines_core.model.time_zones import TimeZone
 
@@ -68,7 +69,9 @@ def team_problems(watched: Watched) -> Iterator[tuple[KeyPath, str]]:
         for index, step in enumerate(team.escalate):
             named |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
     for place, name in ((place, name) for place, name in named.items() if name is not None):
-        if name not in watched.teams:
+        if name not in watched.teams and len(split_names(name)) > 1:
+            yield place, f"only one team can be named here, not '{name}'"
+        elif name not in watched.teams:
             yield place, f"there is no team '{name}'{nearest_name(name, watched.teams) or '; add it to teams'}"
         elif place[0] == "report" and name not in watched.service_teams.values():
             yield place, f"the team '{name}' owns no service; give it one, or remove team to report on all"

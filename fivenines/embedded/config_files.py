@@ -28,6 +28,8 @@ SECTIONS = tuple(
     for name, field in Config.model_fields.items()
     if name not in (*Watched.model_fields, "unfilled") and isinstance(field.default, BaseModel)
 )
+_ENDPOINT_KEYS = ("canary.endpoints.", "canary.secret_access_key_file", "canary.ca_file")
+_DESTINATION_KEYS = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, NeededBy.NOTIFICATIONS))
 
 
 def find_problems(config: Config, files_of: Collection[str], *, permissions: bool = True) -> Iterator[str]:
@@ -58,17 +60,23 @@ def check_problems(config: Config, skip: Collection[str] = (), *, permissions: b
 
 def endpoint_problems(config: Config) -> list[str]:
     """Return a line for each unusable file of a DynamoDB endpoint."""
-    keys = ("canary.endpoints.", "canary.secret_access_key_file", "canary.ca_file")
-    problems = (problem for key, problem in _setting_problems(config, ("canary",)) if key.startswith(keys))
+    problems = (problem for key, problem in _setting_problems(config, ("canary",)) if key.startswith(_ENDPOINT_KEYS))
     return list(dict.fromkeys(problems))
 
 
 def destination_problems(config: Config) -> list[str]:
     """Return a line for each file or library that keeps a notification from being sent. Nothing is sent."""
-    own = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, NeededBy.NOTIFICATIONS))
-    problems = {key: problem for key, problem in _setting_problems(config, ("cfa",)) if key.startswith(own)}
+    problems = {
+        key: problem for key, problem in _setting_problems(config, ("cfa",)) if key.startswith(_DESTINATION_KEYS)
+    }
     skip = {".".join(key.split(".")[:3]) for key in problems}
     return list(dict.fromkeys((*problems.values(), *_apprise_problems(config, skip))))
+
+
+def malformed_settings(config: Config) -> list[str]:
+    """Return a line for each malformed address or pattern. Endpoints and destinations have their own functions."""
+    problems = _setting_problems(config, files_of=())
+    return [problem for key, problem in problems if not key.startswith(_ENDPOINT_KEYS + _DESTINATION_KEYS)]
 
 
 def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:

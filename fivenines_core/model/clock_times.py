@@ -13,6 +13,7 @@ _DAY_GROUPS = {
     "weekends": "sat-sun",
 }
 _TIME = re.compile(r"(?P<hour>\d\d?)(?:[:.h]?(?P<minute>[0-5]\d)(?::00)?)?h?(?P<half>[ap]m)?")
+_SMALL_HOUR = re.compile(r"(?:^|\s)([1-6](?:[:.][0-5]\d)?)$")
 _TIME_ZONE = re.compile(r"(?i)\b(utc|gmt|[cew]et|[ecmp]t|[a-z]e?[sd]t|(africa|america|asia|australia|europe)/\w+)\b")
 
 
@@ -21,6 +22,7 @@ def plain_spelling(text: str) -> str:
     text = text.lower().strip()
     text = re.sub(r"\b(12 )?noon\b", "12pm", text)
     text = re.sub(r"\b(12 )?midnight\b", "12am", text)
+    text = re.sub(r"(?<=[a-z])\s*/\s*(?=[a-z])", " ", text)  # Mon/Wed/Fri
     text = re.sub(r"\bevery day\b", "daily", text)
     text = re.sub(r"(?<=\d)\s*([ap])\.?m\b\.?", r"\1m", text)
     return re.sub(r"\s*(?:[-\u2010-\u2015]|\b(?:to|through|thru|until|till)\b)\s*", "-", text)
@@ -43,6 +45,16 @@ def parse_time_of_day(text: str) -> dt.time:
     if match["half"] == "pm":
         hour += 12
     return dt.time(hour, int(match["minute"] or 0))
+
+
+def time_of_day_doubt(text: str) -> str | None:
+    """Return a warning if a valid text ends in a time such as ``2:30``, which is at night without am or pm."""
+    match = _SMALL_HOUR.search(text.strip())
+    if match is None:
+        return None
+    night = parse_time_of_day(match[1])
+    afternoon = night.replace(hour=night.hour + 12)
+    return f"{match[1]} is read as {night:%H:%M} in the morning; write {night:%H:%M} or {afternoon:%H:%M}"
 
 
 def parse_weekday(word: str) -> int:

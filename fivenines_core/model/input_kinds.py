@@ -60,12 +60,14 @@ _SPLITTERS = {ListOf.WORDS: split_words, ListOf.NAMES: split_names, ListOf.RECIP
 
 
 class Duration(Mark):
-    """The usual size of a duration whose key names no unit. A bare number always means seconds."""
+    """The usual size of a duration. A bare number means seconds, unless the key names another unit."""
 
     TIMEOUT = auto()
     SECONDS = auto()
     MINUTES = auto()
     """Minutes or more."""
+    RETENTION = auto()
+    """How long records are kept: days or more."""
 
 
 class Calendar(Mark):
@@ -73,6 +75,7 @@ class Calendar(Mark):
 
     HOURS = auto()
     SCHEDULE = auto()
+    TIME_OF_DAY = auto()
     TIME_ZONE = auto()
 
 

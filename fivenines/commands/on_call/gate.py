@@ -117,9 +117,15 @@ def _parse_since(since: Time, zone: ZoneInfo) -> float:
 def _parse_ratio(text: str) -> float:
     number = text.strip().replace(",", ".")
     try:
-        return float(number[:-1]) / 100 if number.endswith("%") else float(number)
+        value = float(number.removesuffix("%"))
     except ValueError:
-        fail(f"--tolerance: {text!r} is not a percentage or a ratio; write 1% or 0.01")
+        fail(f"--tolerance: {text!r} is not a percentage or a ratio; write it like 1%")
+    if number.endswith("%"):
+        return value / 100
+    # Mistaking a percentage for a ratio would promote a version that fails a hundred times as often.
+    if 0 < value < 1:
+        warn("--tolerance", f"{number} is read as {value * 100:g} %; write {value * 100:g}% or {number}%")
+    return value
 
 
 def _format_evidence(evidence: dict[str, Any]) -> str:

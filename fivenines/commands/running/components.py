@@ -20,6 +20,7 @@ from fivenines.commands.shared.options import (
     warn_of_unusable_checks,
 )
 from fivenines.config.origin import Purpose
+from fivenines.embedded.config_files import malformed_settings
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read_resolved, saved_variables
 from fivenines.embedded.runtime import configure_logging
@@ -143,7 +144,7 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
     make_output_optional()
     purpose = Purpose((section,), None if path else saved_variables, zone)
     config = load_config_or_exit(path, purpose=purpose)
-    print_warnings(config.origin.warnings)
+    print_warnings([*config.origin.warnings, *malformed_settings(config)])
     if path is None:
         return Reloader(read_resolved(config), None, read_resolved, purpose=purpose)
     return Reloader(config, path, purpose=purpose)

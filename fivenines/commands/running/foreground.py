@@ -18,6 +18,7 @@ import typer
 from fivenines.commands.running.incident_lines import print_incident_changes
 from fivenines.commands.shared.options import load_config_or_exit, print_warnings, warn_of_unusable_checks
 from fivenines.config.origin import EVERYTHING
+from fivenines.embedded.config_files import malformed_settings
 from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.supervision import Supervision
@@ -40,7 +41,7 @@ def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: boo
 
         auto = AutoReload(file_to_reload(path))
     config = load_config_or_exit(path, state_dir, EVERYTHING)
-    print_warnings([*config.origin.warnings, *open_console_warnings(config)])
+    print_warnings([*config.origin.warnings, *malformed_settings(config), *open_console_warnings(config)])
     warn_of_unusable_checks(config)
     return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress, auto=auto)
 

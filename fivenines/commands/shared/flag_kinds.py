@@ -16,6 +16,7 @@ import typer
 from fivenines.commands.shared.output import fail
 from fivenines.commands.shared.time_forms import parse_time
 from fivenines_core.io.quantities import parse_duration
+from fivenines_core.model.clock_times import time_of_day_doubt
 from fivenines_core.model.name_lists import split_names, split_recipients
 
 _TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
@@ -113,6 +114,8 @@ class Time(_Typed):
             warn(self.flag, f"{offset[1]} is read as an offset from UTC, not as the end of a range, {result}")
         elif at.replace(fold=0).utcoffset() != at.replace(fold=1).utcoffset():
             warn(self.flag, f"the clocks change in that hour, {result}")
+        elif doubt := time_of_day_doubt(self.text):
+            warn(self.flag, doubt)
 
 
 @dataclass(frozen=True)

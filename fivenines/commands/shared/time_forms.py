@@ -64,7 +64,7 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
         from fivenines_core.model.time_zones import canonical_time_zone  # noqa: PLC0415 - imports pydantic
 
         return rest, ZoneInfo(canonical_time_zone(name))
-    if not rest or not re.fullmatch(r"(?!sat)[a-z]{2,3}t|msk", name):
+    if not rest or not re.fullmatch(r"(?!sat)[a-z]{2,3}t|[ecmp]t|msk", name):
         return words, None
     # CST means different zones in different countries, so only the configured zone's own abbreviations are known.
     for season in (now, now + _SEASON, now + 2 * _SEASON, now - _SEASON):
@@ -82,6 +82,8 @@ def _split_day(words: str) -> tuple[str, str]:
         raise ValueError("a date is written in digits, without the month's name")
     if re.search(r"(gmt|utc) ?[-+]", words):
         raise ValueError("an offset is written like +01:00, without GMT or UTC")
+    if relative := re.search(r"\b(next|last|this)\b", words):
+        raise ValueError(f"people mean different days by '{relative[0]}'; leave it out, or give the date")
     if match is None:
         return "", words
     if match["clock"] == "midnight":

@@ -12,6 +12,7 @@ from cfa.config.hours import is_within
 from cfa.config.report_schedule import parse_every
 from fivenines.config import Config, parse
 from fivenines.config.kind_doubts import kind_doubts
+from fivenines.embedded.config_files import malformed_settings
 from fivenines_core.io.schema_shape import shape_of, units_per_second
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import values_of
@@ -132,10 +133,20 @@ def test_a_key_with_a_unit_has_the_same_spellings():
     ("kind", "doubtful", "clear"),
     [
         (Duration.TIMEOUT, ["500"], ["5", "500s", "50ms"]),
-        (Duration.SECONDS, ["5000", "5ms"], ["0", "30", "3600"]),
+        (Duration.SECONDS, ["5000", "5ms", "5"], ["0", "5s", "30", "3600"]),
         (Duration.MINUTES, ["15", "1440", "0.5", "5ms"], ["0", "15s", "900"]),
-        (Calendar.HOURS, ["9-12, 1-5", "09:00-05:00", "1-5 09:00-17:00", "9-17 sat 10-12"], ["22-6", "01:00-05:00"]),
-        (Calendar.SCHEDULE, ["month 15", "quarterly on 2"], ["month 15:00", "month at 9", "monday 9"]),
+        (
+            Calendar.HOURS,
+            ["9-12, 1-5", "09:00-05:00", "1-5 09:00-17:00", "9-17 sat 10-12", "7-8"],
+            ["22-6", "01:00-05:00"],
+        ),
+        (
+            Calendar.SCHEDULE,
+            ["month 15", "quarterly on 2", "sunday midnight", "fri 5"],
+            ["month 15:00", "month at 9", "monday 9"],
+        ),
+        (Duration.RETENTION, ["13m"], ["13min", "400d", "600"]),
+        (Calendar.TIME_OF_DAY, ["2:30", "5"], ["02:30", "2:30 am", "14:30", "10"]),
         (Calendar.TIME_ZONE, ["est", "Etc/GMT+2"], ["UTC", "CET"]),
         (Target.BACKUPS, ["/a, /b", "me@nas:/backups"], ["backups", "/my backups", "s3://b/x"]),
         (Target.REPORTS, ["platform", "a@x.org, ./r, platform", "./r a@x.org"], ["./platform", "a@x.org, ./r"]),
@@ -182,7 +193,15 @@ def test_a_reports_recipients_may_share_a_text(written, receivers):
 
 
 @pytest.mark.parametrize(
-    "hours", ["9-17 mon-fri", "M-F 9-5pm", "weekdays 0900-1700", "Mon to Fri from 9 a.m. - 5 p.m.", "weekdays 9am-5"]
+    "hours",
+    [
+        "9-17 mon-fri",
+        "M-F 9-5pm",
+        "weekdays 0900-1700",
+        "Mon to Fri from 9 a.m. - 5 p.m.",
+        "weekdays 9am-5",
+        "Mon/Tue/Wed-Fri 9-17",
+    ],
 )
 def test_office_hours_have_many_spellings(hours):
     within = [hour for hour in range(168) if is_within(hours, MONDAY + hour * 3600, "UTC")]
@@ -208,6 +227,24 @@ def test_a_fire_drill_takes_the_same_days_and_times():
     assert (drill.at, drill.days) == ("14:30", ("tue", "wed", "thu"))
 
 
+@pytest.mark.parametrize(
+    ("written", "meant"),
+    [
+        ("smtp://mail.x.org:587", ("mail.x.org", 587, "starttls")),
+        ("SMTPS://mail.x.org/", ("mail.x.org", 465, "tls")),
+        ("smtps://localhost:2465", ("localhost", 2465, "tls")),
+    ],
+)
+def test_a_mail_server_may_be_written_as_a_url(written, meant):
+    smtp = parse(f"notify:\n  mail:\n    to: a@x.org\n    server: {written}\n", "my.yaml").cfa.mail_server
+    assert (smtp.host, smtp.port, smtp.security) == meant
+
+
+def test_a_start_can_name_a_console_url_that_would_break_the_links():
+    (warning,) = malformed_settings(parse(SHOP + "cfa: {console_url: 'localhost:8080'}", "my.yaml"))
+    assert warning.startswith("my.yaml:2: cfa.console_url: write an address such as http://")
+
+
 def test_a_warning_names_the_line_and_the_reading():
     assert "my.yaml:2: defaults.remind: 15 is read as seconds" in warnings(SHOP + "defaults: {remind: 15}")
 
@@ -229,6 +266,15 @@ def test_a_warning_names_the_line_and_the_reading():
         ("services: {a: {counters: {scrape: 'a:9090,9091', total: n, bad: a=b}}}", "9091 is a port without a host"),
         ("notify:\n  webhook: http://a, http://b", "a dash and 'webhook:' before each URL"),
         ("notify:\n  slack: #ops", "a # begins a comment"),
+        ("teams: {a: {tickets: business hours}}", "name the days and times"),
+        ("cfa: {fire_drill: {at: 14:00 UTC}}", "belongs in the setting time_zone"),
+        ("defaults:\n  objective: >= 99.9%", "cannot begin with >"),
+        ("services: {a: {checks: 'http://a.test/', team: 'ops, web'}}", "only one team"),
+        ("services: {db: 'http://db.test/', a: {checks: 'http://a.test/', needs: DB}}", "did you mean 'db'"),
+        ("services: {a: {heartbeat: {every: 1h, methods: [get, post]}}}", "remove methods"),
+        ("services: {a: {checks: [{url: 'http://a.test/', proxy: none}]}}", "write null"),
+        ("notify: {mail: {to: a@x.org, server: 'ssl://x.org'}}", "without ssl://"),
+        ("notify: {mail: {to: a@x.org, server: 'smtp://ann@x.org'}}", "add username and password_file"),
         ("report: {every: daily}", "at least a week"),
         ("defaults: {remind: 1 month}", "months and years differ"),
         ("console: {login: {user_header: X, trusted_proxies: nginx}}", "not an IP address"),

@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 import pytest
 import typer
 
+from fivenines.commands.on_call.gate import _parse_ratio
 from fivenines.commands.reporting.report import _parse_period
 from fivenines.commands.running.watch import _parse_notify
 from fivenines.commands.shared.command_table import COMMANDS, JOINED_COMMANDS, build_command
@@ -189,6 +190,8 @@ def test_times(text, meant, doubt, capsys):
         ("05.01", "needs a colon"),
         ("15", "needs a unit"),
         ("1M ago", "1M"),
+        ("10pm ET", "ET is not the configured time zone"),
+        ("next wednesday 22:00", "different days by 'next'"),
     ],
 )
 def test_an_unclear_time_is_refused_as_typed_and_with_its_cause(text, cause, capsys):
@@ -220,3 +223,16 @@ def test_the_end_of_a_past_range_is_in_the_zone_of_its_start():
 def test_a_week_needs_its_w_only_where_it_could_be_a_month(text, meant, capsys):
     assert _parse_period({"week": text}, "UTC").name == meant
     assert ("read as a month" in capsys.readouterr().err) == ("W" not in meant)
+
+
+@pytest.mark.parametrize(("text", "warns"), [("4:00", True), ("today 4:00", True), ("04:00", False), ("4am", False)])
+def test_a_small_hour_without_am_or_a_zero_gets_a_warning(text, warns, capsys):
+    for flag, typed in values(Time, text):
+        assert typed.read(MONDAY).hour == 4, flag
+        assert ("write 04:00 or 16:00" in capsys.readouterr().err) == warns, flag
+
+
+@pytest.mark.parametrize(("text", "meant", "warns"), [("0.5", 0.5, True), ("0,5 %", 0.005, False)])
+def test_a_tolerance_without_a_percent_sign_gets_a_warning(text, meant, warns, capsys):
+    assert _parse_ratio(text) == meant
+    assert ("is read as 50 %" in capsys.readouterr().err) == warns
