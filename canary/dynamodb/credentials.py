@@ -3,7 +3,7 @@
 The key comes from a configured file, or from botocore's lookup: environment, web identity, shared credentials and
 config files, container role and instance role (IMDSv2). Each uses the variables named in "AWS SDKs and Tools
 standardized credential providers" (https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html).
-botocore renews temporary keys at least ten minutes before they expire.
+botocore renews temporary keys at least five minutes before they expire.
 """
 
 import asyncio

@@ -122,7 +122,7 @@ def _web_identity(env: Callable[[str, str], None], url: str, folder: Path) -> No
     env("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/canary")
 
 
-@pytest.mark.parametrize("role", [_container, _web_identity])
+@pytest.mark.parametrize("role", [_container, _instance, _web_identity])
 def test_a_roles_key_is_renewed_five_minutes_before_it_expires(
     monkeypatch: pytest.MonkeyPatch, issuer: Issuer, tmp_path: Path, role: Callable[..., None]
 ) -> None:
@@ -136,7 +136,8 @@ def test_a_roles_key_is_renewed_five_minutes_before_it_expires(
 def test_instance_metadata_is_read_with_a_session_token(monkeypatch: pytest.MonkeyPatch, issuer: Issuer) -> None:
     """IMDSv2: first a token by PUT, then everything with it."""
     _instance(monkeypatch.setenv, issuer.url, Path())
-    assert SdkCredentials(None).find() == AccessKey("AKID", "secret", "token-1")
+    key = SdkCredentials(None).find()
+    assert key == AccessKey("AKID", "secret", f"token-{issuer.issued}")  # so short-lived a key is renewed at once
     assert issuer.requests[0][:2] == ("PUT", "/latest/api/token")
     assert all(
         headers["x-aws-ec2-metadata-token"] == "session" for method, _, headers in issuer.requests if method == "GET"
