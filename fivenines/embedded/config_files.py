@@ -76,7 +76,8 @@ def destination_problems(config: Config) -> list[str]:
 def malformed_settings(config: Config) -> list[str]:
     """Return a line for each malformed address or pattern. Endpoints and destinations have their own functions."""
     problems = _setting_problems(config, files_of=())
-    return [problem for key, problem in problems if not key.startswith(_ENDPOINT_KEYS + _DESTINATION_KEYS)]
+    lines = (problem for key, problem in problems if not key.startswith(_ENDPOINT_KEYS + _DESTINATION_KEYS))
+    return list(dict.fromkeys(lines))
 
 
 def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:

@@ -117,8 +117,9 @@ def test_recipients_may_be_pasted_from_a_mail_program(model, name):
     assert reader(model, name)(pasted) == tuple(f"{user}@x.org" for user in "abcde")
 
 
-@pytest.mark.parametrize(("model", "name"), settings_of(*Duration))
+@pytest.mark.parametrize(("model", "name"), settings_of(Duration.TIMEOUT, Duration.SECONDS, Duration.MINUTES))
 def test_a_duration_has_many_spellings(model, name):
+    """The key of a retention names its unit, so the next test covers it."""
     assert set(map(reader(model, name), [*DURATIONS, 5400, "5400"])) == {5400}
 
 
