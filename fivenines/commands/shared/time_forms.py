@@ -70,7 +70,7 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
     for season in (now, now + _SEASON, now + 2 * _SEASON, now - _SEASON):
         if season.tzname() == name.upper():
             return rest, dt.timezone(season.utcoffset() or dt.timedelta(), name.upper())
-    raise ValueError(f"{name.upper()} is not the configured time zone; name a zone as +01:00 or Europe/Berlin")
+    raise ValueError(f"{name.upper()} is no known abbreviation in {now.tzinfo}; name a zone as +01:00 or Europe/Berlin")
 
 
 def _split_day(words: str) -> tuple[str, str]:
