@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -126,12 +127,16 @@ class Deployment:
 
 @pytest.fixture(scope="module")
 def old(tmp_path_factory):
-    """The source of the first release."""
+    """The source of the first release, with the SQLite that it pinned: it cannot write with 3.55 or later."""
     packed = subprocess.run(["git", "archive", FIRST_RELEASE], cwd=NEW, capture_output=True, check=False)
     if packed.returncode:
         pytest.skip(f"needs a clone that has commit {FIRST_RELEASE}")
     tree = tmp_path_factory.mktemp("old")
     subprocess.run(["tar", "-x"], input=packed.stdout, cwd=tree, check=True)
+    pin = re.search(r"(?m)^apsw==.*\n( +--hash.*\n)+", (tree / "requirements/run.txt").read_text())
+    (tree / "apsw.txt").write_text(pin[0])
+    install = [sys.executable, "-m", "pip", "install", "--quiet", "--target", tree, "-r", tree / "apsw.txt"]
+    subprocess.run(install, check=True)
     return tree
 
 
