@@ -73,8 +73,9 @@ class Plugin:
         self._truncates = plugin.overflow_mode == "truncate"
         plugin.overflow_mode = library.OverflowMode.UPSTREAM
         # Despite its name, ``request_rate_per_sec`` is the pause between two requests. If a plugin only inherits
-        # Apprise's default of 5.5 s, the pause is not a real limit of the service, and is dropped.
-        if plugin.request_rate_per_sec == library.NotifyBase.request_rate_per_sec:
+        # Apprise's default (5.5 s in older versions), the pause is not a real limit of the service, and is dropped.
+        declaring_class = next(each for each in type(plugin).__mro__ if "request_rate_per_sec" in vars(each))
+        if declaring_class is library.NotifyBase:
             plugin.request_rate_per_sec = 0.0
         self.interval_seconds = plugin.request_rate_per_sec
         if not _is_pager(plugin):
