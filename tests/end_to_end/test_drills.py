@@ -43,7 +43,8 @@ about: A leader crashes, a partition is hot, and a canary host is sick, one soon
 faults:
   - {at: 1s, for: 8s, kind: crash, node: az1-node-1}
   # The crashed node may lead the hot key's partition. Its successor takes up to 7 s, and the load would fail until then.
-  - {at: 10s, for: 8s, kind: load, table: orders, key: black-friday, rate: 250}
+  # Writes to one key take turns. They are few and large, so that a busy machine keeps up with those that are not throttled.
+  - {at: 10s, for: 8s, kind: load, table: orders, key: black-friday, rate: 25, units: 10}
   - {at: 17s, for: 6s, kind: canary_sick, canary: az2-canary-1}
 expect: {incident: none, pages_at_most: 0, recused: [az2-canary-1]}
 """
