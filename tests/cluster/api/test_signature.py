@@ -88,10 +88,11 @@ _CHANGES = ["nothing", "body", "signature", "host", "x-amz-target", "x-amz-date"
 @pytest.mark.parametrize("late", [0.0, 3600.0, -3600.0])
 @pytest.mark.parametrize("how", [*_CHANGES, "no signature", "odd signature", "trailing"])
 def test_caching_a_client_changes_no_verdict_or_error_message(how, late):
+    request = changed(signed(b"{}"), b"{}", how)  # signed once, because an error quotes the second of the signature
 
     def verdict(keyring):
         try:
-            return keyring.verify(*changed(signed(b"{}"), b"{}", how), at).access_key_id
+            return keyring.verify(*request, at).access_key_id
         except ApiError as error:
             return error.name, error.message
 
