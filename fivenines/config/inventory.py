@@ -4,7 +4,6 @@ Only the components' own sections are read. ``services`` and ``defaults`` have b
 file in shorthand, one that lists ``canary.checks`` and the saved ``resolved.json`` all give the same inventory.
 """
 
-import difflib
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -23,6 +22,7 @@ from collector.config.selector import parse_selector
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.model.subject import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, UNSPLIT, TrafficSource
 
@@ -221,7 +221,6 @@ def uptime_problems(inventory: Inventory) -> Iterator[AlertProblem]:
 
 
 def _unknown_service(name: str, names: Collection[str]) -> str:
-    by_lowercase = {known.casefold(): known for known in names}
-    close = difflib.get_close_matches(name.casefold(), by_lowercase, n=1)
-    remedy = f"did you mean '{by_lowercase[close[0]]}'?" if close else "add it to services, or remove it here"
+    close = similar_names(name, names)
+    remedy = f"did you mean '{close[0]}'?" if close else "add it to services, or remove it here"
     return f"there is no service '{name}'; {remedy}"

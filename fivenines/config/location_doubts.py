@@ -1,6 +1,5 @@
 """Warn of settings that do not fit the locations. None is an error, since a location may be added later (shell)."""
 
-import difflib
 from collections.abc import Iterator
 
 from canary.config.share import withheld_message
@@ -10,6 +9,7 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.name_lists import split_names
+from fivenines_core.model.similar_names import similar_names
 
 
 def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, ...]) -> Iterator[str]:
@@ -24,7 +24,7 @@ def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, 
 
 
 def _unknown_location(name: str, locations: tuple[str, ...]) -> str:
-    close = difflib.get_close_matches(name.lower(), locations, n=1)
+    close = similar_names(name, locations)
     other = f"did you mean '{close[0]}'? Otherwise" if close else f"choose from {', '.join(locations)}, or"
     return (
         f"there is no location '{name}', so nothing is probed from there; {other} run `fivenines locations add {name}`"

@@ -4,7 +4,6 @@ These are warnings, not errors: a service can also be known only from the counte
 """
 
 from collections.abc import Collection, Iterable, Iterator
-from difflib import get_close_matches
 from fnmatch import fnmatchcase
 
 from cfa.config import CfaConfig
@@ -13,6 +12,7 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.name_lists import unknown_name_remedy
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 
@@ -98,8 +98,8 @@ def unknown_service(name: str, inventory: Inventory) -> str:
 
 def nearest_name(name: str, names: Collection[str]) -> str:
     """Return the end of a sentence that suggests the most similar of ``names``."""
-    by_lowercase = {known.casefold(): known for known in names}
-    for cutoff, wording in ((0.6, "; did you mean '{}'?"), (0.0, "; the nearest name is '{}'")):
-        for match in get_close_matches(name.casefold(), by_lowercase, n=1, cutoff=cutoff):
-            return wording.format(by_lowercase[match])
+    if close := similar_names(name, names):
+        return f"; did you mean '{close[0]}'?"
+    if distant := similar_names(name, names, min_similarity=0):
+        return f"; the nearest name is '{distant[0]}'"
     return ""

@@ -5,7 +5,6 @@ This module parses the query and collects the counts; :mod:`cfa.deployments.gate
 """
 
 from dataclasses import asdict, fields, replace
-from difflib import get_close_matches
 from typing import Any
 
 import msgspec
@@ -16,6 +15,7 @@ from cfa.deployments.gate.decision import STALE_SECONDS, GateInputs, GateQuery, 
 from cfa.engine.engine import Engine
 from cfa.statistics.versions import CANARIES
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.versions import version_text
 
 PARAMETERS = [field.name for field in fields(GateQuery)]
@@ -72,7 +72,7 @@ class GateApi:
         wanted = name.strip() or (min(known) if len(known) == 1 else self._store_name)
         if wanted in known or not known:
             return wanted
-        suggestions = ", ".join(get_close_matches(wanted, known) or sorted(known)[:5])
+        suggestions = ", ".join(similar_names(wanted, known) or sorted(known)[:5])
         if name:
             raise web.HTTPNotFound(text=f"no service {name!r}; try {suggestions}")
         raise web.HTTPBadRequest(text=f"there are several services; name one with --service, such as {suggestions}")

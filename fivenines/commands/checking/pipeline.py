@@ -3,7 +3,6 @@
 import asyncio
 from collections import Counter
 from collections.abc import Collection, Iterator
-from difflib import get_close_matches
 from pathlib import Path
 from typing import Annotated
 
@@ -25,6 +24,7 @@ from fivenines.config import Config
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.similar_names import similar_names
 
 RETRY_SECONDS, WRITING_RETRY_SECONDS, PROGRESS_SECONDS = 2.0, 20.0, 10.0
 _UNFINISHED = Case("fivenines", "fivenines test", SETUP, "The command did not finish. Its output says why.")
@@ -80,7 +80,7 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
         fail("fivenines test: there are no services to test; add some to fivenines.yaml, or name a file with --config")
     for name in named:
         if name not in known:
-            choices = ", ".join(get_close_matches(name, known) or known)
+            choices = ", ".join(similar_names(name, known) or known)
             fail(f"fivenines test: there is no service {name!r}; choose from: {shorten(choices, 200)}")
     wanted = dict.fromkeys(named) or known
     places = zip(owners, (*check_locations(tree), *endpoint_locations(tree)), strict=False)

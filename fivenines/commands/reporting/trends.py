@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import dataclasses
-import difflib
 import gc
 import json
 import os
@@ -21,6 +20,7 @@ from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import progress_bar
 from fivenines.config import Config
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 MAX_WEEKS = 520
@@ -131,7 +131,7 @@ def _select(result: Trends, name: str, settings: Config) -> Trends:
     ]
     known = sorted({*settings.cfa.inventory.services, *(trend.service for trend in result.services)})
     if not chosen and name not in known:
-        similar = difflib.get_close_matches(name, known) or known[:MAX_NAMES]
+        similar = similar_names(name, known) or known[:MAX_NAMES]
         hint = f" Try {', '.join(similar)}." if similar else ""
         fail(escape_for_terminal(f"fivenines trends: no service '{name}'.{hint}"))
     return dataclasses.replace(result, services=tuple(chosen[:1]), response=chosen[0].response if chosen else None)

@@ -9,7 +9,6 @@ import contextlib
 import time
 from collections import defaultdict
 from collections.abc import Collection, Mapping
-from difflib import get_close_matches
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Annotated
@@ -23,6 +22,7 @@ from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
 from fivenines.commands.shared.output import fail
 from fivenines_core.model.name_lists import unknown_name_remedy
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.observation import OperationClass, Vantage
 
@@ -39,10 +39,8 @@ For these keys, an empty list means that no such name exists.
 
 def suggest_names(value: str, names: Collection[str]) -> str:
     """Return a hint with the name closest to ``value`` and the first few of ``names``."""
-    by_lowercase = {name.casefold(): name for name in names}
-    suggestion = "".join(
-        f"Did you mean {by_lowercase[match]}? " for match in get_close_matches(value.casefold(), by_lowercase, n=1)
-    )
+    close = similar_names(value, names)
+    suggestion = f"Did you mean {close[0]}? " if close else ""
     if remedy := unknown_name_remedy(value):
         suggestion += f"{remedy.capitalize()}. "
     elif "," in value:
