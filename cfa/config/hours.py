@@ -18,6 +18,7 @@ _DAY = 24 * _HOUR
 _WEEK = 7 * _DAY
 _EARLIEST_WORK = 6 * _HOUR
 _SHORTEST_SHIFT = 4 * _HOUR
+_FIRST_HOUR_WITH_TWO_DIGITS = 10 * _HOUR
 
 
 class _Span(NamedTuple):
@@ -62,7 +63,8 @@ def _range_doubt(word: str) -> str | None:
     if _may_end_in_the_afternoon(start, end):
         return f"{reading} on the next day; add am and pm, or end it at {_clock(end + _HALF_DAY)}"
     is_unlike_a_shift = start < _EARLIEST_WORK or length < _SHORTEST_SHIFT  # 7-8 may end in the evening
-    if is_unlike_a_shift and start + length < _HALF_DAY and not word.startswith("0"):
+    is_in_24_hour_form = word.startswith("0") or start >= _FIRST_HOUR_WITH_TWO_DIGITS
+    if is_unlike_a_shift and start + length < _HALF_DAY and not is_in_24_hour_form:
         return f"{reading} in the morning; add am or pm, and write days by their names"
     return None
 
@@ -81,7 +83,7 @@ def _groups(hours: str) -> list[_Group]:
     """Pair each run of days with its times, which either all follow their days or all precede them."""
     refuse_time_zone(hours)
     if named := re.search(r"(?i)\b[a-z]+[ _-]hours\b", hours):
-        raise ValueError(f"'{named[0]}' differ from team to team, so name the days and times")
+        raise ValueError(f"'{named[0]}' differ from team to team, so leave these words out and name the days and times")
     text = re.sub(r"\b(24[/x]7|always|all day)\b", "0-24", plain_spelling(hours))
     words = re.sub(r"[,;&]|\b(and|from|on)\b", " ", text).split()
     if not words:

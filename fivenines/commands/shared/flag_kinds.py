@@ -7,7 +7,7 @@ other kinds arrive as typed, and the command asks for their value when it is rea
 import contextlib
 import re
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
@@ -20,6 +20,7 @@ from fivenines_core.model.clock_times import time_of_day_doubt
 from fivenines_core.model.name_lists import split_names, split_recipients
 
 _TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
+_HALF_DAY = timedelta(hours=12)
 _START_OF_PART = re.compile(r"[\w.-]*/")
 _NEGATIVE_OFFSET = re.compile(r"(?i)\S[ t]+[\d:.]+(?: ?[ap]m)? ?([-/]\d[\d:]*)(?: [a-z/_]+)?\s*$")
 
@@ -81,20 +82,30 @@ class Time(_Typed):
 
     def read(self, now: datetime, after: datetime | None = None) -> datetime:
         """Return the time, or exit with status 2. ``now`` must be in ``time_zone``; see :func:`parse_time`."""
-        text = self._with_ago()
-        try:
-            local = parse_time(text, now, after=after)
-            at = parse_time(text, now, after=after, zone_of_dates=UTC) if self.dates_are_utc else local
-        except (ValueError, OverflowError, OSError) as error:
-            fail(f"{self.flag}: {self.text!r} is not a time ({error}); write it like {_TIME_EXAMPLES}")
-        self._warn_of_doubts(at, local, now)
+        at = self._parse(now, after)
+        self._warn_of_small_hour()
         return at
 
     def read_as_end(self, now: datetime, start: datetime) -> datetime:
         """Return the end of a span that begins at ``start``, or exit with status 2."""
         if re.fullmatch(r"\d{4}[-/]\d\d?[-/]\d\d?", self.text.strip()):
             warn(self.flag, f"{self.text} is read as the start of that day, which is not included; add a time of day")
-        return self.read(now, after=start)
+        end = self._parse(now, after=start)
+        # After a start at 23:30, nobody means the afternoon by 1:00.
+        is_next_such_hour = start < end < start + _HALF_DAY
+        if not is_next_such_hour:
+            self._warn_of_small_hour()
+        return end
+
+    def _parse(self, now: datetime, after: datetime | None) -> datetime:
+        text = self._with_ago()
+        try:
+            local = parse_time(text, now, after=after)
+            at = parse_time(text, now, after=after, zone_of_dates=UTC) if self.dates_are_utc else local
+        except (ValueError, OverflowError, OSError) as error:
+            fail(f"{self.flag}: {self.text!r} is not a time ({error}); write it like {_TIME_EXAMPLES}")
+        self._warn_of_zone(at, local, now)
+        return at
 
     def _with_ago(self) -> str:
         if self.may_be_age:
@@ -103,7 +114,7 @@ class Time(_Typed):
                 return f"{self.text} ago"
         return self.text
 
-    def _warn_of_doubts(self, at: datetime, local: datetime, now: datetime) -> None:
+    def _warn_of_zone(self, at: datetime, local: datetime, now: datetime) -> None:
         shown = datetime.fromtimestamp(at.timestamp(), now.tzinfo)
         result = f"so this is {shown:%F %R %Z}"
         offset = _NEGATIVE_OFFSET.search(self.text)
@@ -114,7 +125,9 @@ class Time(_Typed):
             warn(self.flag, f"{offset[1]} is read as an offset from UTC, not as the end of a range, {result}")
         elif at.replace(fold=0).utcoffset() != at.replace(fold=1).utcoffset():
             warn(self.flag, f"the clocks change in that hour, {result}")
-        elif doubt := time_of_day_doubt(self.text):
+
+    def _warn_of_small_hour(self) -> None:
+        if doubt := time_of_day_doubt(self.text):
             warn(self.flag, doubt)
 
 

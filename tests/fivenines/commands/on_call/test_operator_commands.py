@@ -160,7 +160,7 @@ def test_typed_times_are_in_the_configured_time_zone(config: Path, tmp_path: Pat
 
 
 def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) -> None:
-    when = ("--start", "Sun 23:30", "--end", "01:00", "--repeat", "weekly", "--time-zone", "america/new york")
+    when = ("--start", "Sun 23:30", "--end", "1:00", "--repeat", "weekly", "--time-zone", "america/new york")
     made = json.loads(run(config, *SHOP, *when, "--json")[1])
     assert made["next"]["ends_at"] - made["next"]["starts_at"] == 5400
     assert "Sundays at 23:30 America/New_York" in run(config, "maintenance", "list")[1]

@@ -232,6 +232,12 @@ def test_a_small_hour_without_am_or_a_zero_gets_a_warning(text, warns, capsys):
         assert ("write 04:00 or 16:00" in capsys.readouterr().err) == warns, flag
 
 
+@pytest.mark.parametrize(("start_hour", "warns"), [(23, False), (2, False), (13, True)])
+def test_a_small_hour_as_an_end_gets_a_warning_only_if_the_afternoon_comes_first(start_hour, warns, capsys):
+    assert Time("--end", "4:00").read_as_end(MONDAY, MONDAY.replace(hour=start_hour)).hour == 4
+    assert ("write 04:00 or 16:00" in capsys.readouterr().err) == warns
+
+
 @pytest.mark.parametrize(("text", "meant", "warns"), [("0.5", 0.5, True), ("0,5 %", 0.005, False)])
 def test_a_tolerance_without_a_percent_sign_gets_a_warning(text, meant, warns, capsys):
     assert _parse_ratio(text) == meant
