@@ -14,9 +14,11 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, c
 from cfa.config.destinations import KINDS, Destination, SmtpConfig, is_mail_address
 from fivenines_core.model.input_kinds import ListOf, Recipients
 from fivenines_core.model.listening import is_loopback
+from fivenines_core.model.masking import without_login
 from fivenines_core.model.settings import Holds, NeededBy, Public
 
 SMTPS_PORT = 465
+_SMTP_URL = re.compile(r"(?i)smtps?://([\w.-]+|\[[0-9a-f:]+\])(:\d+)?/?")
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
 """A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
 
@@ -76,11 +78,10 @@ def _expand_mail(value: Any) -> dict[str, Any]:
 
 def _mail_server(text: str) -> dict[str, Any]:
     """Return the host, port and security of ``HOST`` or ``HOST:PORT``, which may follow ``smtp://`` or ``smtps://``."""
+    if "://" in text and not _SMTP_URL.fullmatch(text):
+        # An error here would stop the start, and with it all other destinations. The check of the host names this one.
+        return {"host": without_login(text)}
     server = urlsplit(text if "://" in text else f"//{text}")
-    if server.scheme not in ("", "smtp", "smtps"):
-        raise ValueError(f"write the server as HOST or HOST:PORT, without {server.scheme}://")
-    if server.scheme and (server.username is not None or server.path.strip("/") or server.query):
-        raise ValueError("the server takes only a host and a port; for a login, add username and password_file")
     host = server.hostname or ""
     if server.scheme == "smtps":
         return {"host": host, "port": server.port or SMTPS_PORT, "security": "tls"}

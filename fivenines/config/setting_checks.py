@@ -19,8 +19,8 @@ def check_form(setting: Setting, text: str) -> None:
     must_be_url = Form.URL in marks or (Form.URL_OR_PATH in marks and text.startswith(("http:", "https:")))
     if must_be_url and text and not _is_url(text):
         raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
-    if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
-        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
+    if Form.HOST in marks:
+        _check_host(text)
     if Form.PATTERN in marks:
         try:
             re.compile(text)
@@ -54,6 +54,15 @@ def check_file(setting: Setting) -> None:
         case File.LOCATION_TOKENS:
             if problems := read_declarations(file, zones=()).problems:
                 raise ValueError("; ".join(problems.values()))
+
+
+def _check_host(text: str) -> None:
+    if "://" in text and "@" in text:
+        raise ValueError("write the host without a scheme and a login; a login belongs in username and password_file")
+    if "://" in text:
+        raise ValueError(f"write the host without {text.partition('://')[0]}:// and without a path, not {text!r}")
+    if re.search(r"[/@,\s]|^[^:]+:\d+$", text):
+        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
 
 
 def _load_with_key(setting: Setting, certificate: Path) -> None:

@@ -3,7 +3,8 @@
 ``fivenines config check`` and reloads run these checks. They use no network.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
+from functools import cached_property
 from pathlib import Path
 
 from pydantic import BaseModel
@@ -20,7 +21,7 @@ from fivenines_core.io.certificates import UnusableFile
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
-from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.masking import without_login, without_secrets
 from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
 
 SECTIONS = tuple(
@@ -37,7 +38,7 @@ def find_problems(config: Config, files_of: Collection[str], *, permissions: boo
 
     Files that the settings name are read only for the sections in ``files_of``.
     """
-    problems = list(_setting_problems(config, files_of))
+    problems = list(_setting_problems(config, _settings_of(config, SECTIONS), files_of))
     yield from (problem for _, problem in problems)
     if "canary" in files_of:
         skip = {".".join(key.split(".")[:3]) for key, _ in problems}
@@ -60,24 +61,25 @@ def check_problems(config: Config, skip: Collection[str] = (), *, permissions: b
 
 def endpoint_problems(config: Config) -> list[str]:
     """Return a line for each unusable file of a DynamoDB endpoint."""
-    problems = (problem for key, problem in _setting_problems(config, ("canary",)) if key.startswith(_ENDPOINT_KEYS))
-    return list(dict.fromkeys(problems))
+    settings = (setting for setting in _settings_of(config, ["canary"]) if setting.key.startswith(_ENDPOINT_KEYS))
+    problems = _setting_problems(config, settings, files_of=["canary"])
+    return list(dict.fromkeys(problem for _, problem in problems))
 
 
 def destination_problems(config: Config) -> list[str]:
-    """Return a line for each file or library that keeps a notification from being sent. Nothing is sent."""
-    problems = {
-        key: problem for key, problem in _setting_problems(config, ("cfa",)) if key.startswith(_DESTINATION_KEYS)
-    }
+    """Return a line for each file, address or library that keeps a notification from being sent. Nothing is sent."""
+    settings = (setting for setting in _settings_of(config, ["cfa"]) if setting.key.startswith(_DESTINATION_KEYS))
+    problems = dict(_setting_problems(config, settings, files_of=["cfa"]))
     skip = {".".join(key.split(".")[:3]) for key in problems}
     return list(dict.fromkeys((*problems.values(), *_apprise_problems(config, skip))))
 
 
 def malformed_settings(config: Config) -> list[str]:
     """Return a line for each malformed address or pattern. Endpoints and destinations have their own functions."""
-    problems = _setting_problems(config, files_of=())
-    lines = (problem for key, problem in problems if not key.startswith(_ENDPOINT_KEYS + _DESTINATION_KEYS))
-    return list(dict.fromkeys(lines))
+    checked_apart = _ENDPOINT_KEYS + _DESTINATION_KEYS
+    settings = (setting for setting in _settings_of(config, SECTIONS) if not setting.key.startswith(checked_apart))
+    problems = _setting_problems(config, settings, files_of=())
+    return list(dict.fromkeys(problem for _, problem in problems))
 
 
 def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:
@@ -108,44 +110,66 @@ def _at(config: Config, location: KeyPath, problem: str) -> str:
     return f"{node.file}:{line}: {'.'.join(map(str, path))}: {problem}"
 
 
-def _setting_problems(config: Config, files_of: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield the full key and the message of each setting that is malformed or names an unusable file."""
-    lines_by_value: dict[Path, dict[str, Node]] = {}
-    for keys, leaf in config.origin.tree.leaves():
-        lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf
+class _WrittenValues:
+    """Finds the line of a setting by its value, because the shorthand writes it under another key."""
+
+    def __init__(self, tree: Node) -> None:
+        self._tree = tree
+
+    def place(self, key: str, value: str | Path) -> str:
+        """Return ``file:line: key`` of the place where a setting's value is written."""
+        nodes = self._nodes_by_value.get(self._comparable(str(value)), {key: self._tree})
+        written_key = key if key in nodes else next(iter(nodes))
+        node = nodes[written_key]
+        return f"{node.file}:{node.line}: {written_key}"
+
+    @cached_property
+    def _nodes_by_value(self) -> dict[Path, dict[str, Node]]:
+        nodes: dict[Path, dict[str, Node]] = {}
+        for keys, leaf in self._tree.leaves():
+            nodes.setdefault(self._comparable(leaf.text()), {})[".".join(map(str, keys))] = leaf
+        return nodes
+
+    @staticmethod
+    def _comparable(text: str) -> Path:
+        # A mail server's URL has lost its login on the way into the settings.
+        return Path(expand_home(without_login(text)))
+
+
+def _setting_problems(
+    config: Config, settings: Iterable[Setting], files_of: Collection[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield the full key and the message of each of ``settings`` that is malformed or names an unusable file."""
+    written = _WrittenValues(config.origin.tree)
     elsewhere = _probed_elsewhere(config)
-    for section in SECTIONS:
-        for setting in _settings_of(config, section):
-            setting_key, _, name, value = setting
-            key, bad_value = setting_key, value
-            is_unknown = config.origin.unset and is_stand_in(str(value))
-            try:
-                if isinstance(value, str) and not is_unknown:
-                    check_form(setting, value)
-                is_local = section in files_of and ".".join(setting_key.split(".")[:3]) not in elsewhere
-                if is_local and not (is_unknown or _is_generated_later(value, config)):
-                    check_file(setting)
-            except UnusableFile as error:
-                key, bad_value, problem = (
-                    setting_key.replace(name, error.setting),
-                    error.file,
-                    f"{error.file} {error.problem}",
-                )
-            except (OSError, ValueError) as error:
-                problem = str(error)
-            else:
-                continue
-            lines = lines_by_value.get(Path(bad_value), {key: config.origin.tree})
-            key = key if key in lines else next(iter(lines))  # it may be written under services or notify
-            yield setting_key, without_secrets(f"{lines[key].file}:{lines[key].line}: {key}: {problem}")
+    for setting in settings:
+        key, _, name, value = setting
+        is_unknown = config.origin.unset and is_stand_in(str(value))
+        is_local = _section_of(key) in files_of and ".".join(key.split(".")[:3]) not in elsewhere
+        try:
+            if isinstance(value, str) and not is_unknown:
+                check_form(setting, value)
+            if is_local and not (is_unknown or _is_generated_later(value, config)):
+                check_file(setting)
+        except UnusableFile as error:
+            place = written.place(key.replace(name, error.setting), error.file)
+            yield key, without_secrets(f"{place}: {error.file} {error.problem}")
+        except (OSError, ValueError) as error:
+            yield key, without_secrets(f"{written.place(key, value)}: {error}")
 
 
-def _settings_of(config: Config, section: str) -> Iterator[Setting]:
-    """Yield the settings of a section. The status pages count as the console's, because it reads their logos."""
-    yield from walk(getattr(config, section), section)
-    if section == "console":
-        for name, page in config.status_pages.items():
-            yield from walk(page, f"status_pages.{name}")
+def _settings_of(config: Config, sections: Iterable[str]) -> Iterator[Setting]:
+    """Yield the settings of these sections. The status pages count as the console's, because it reads their logos."""
+    for section in sections:
+        yield from walk(getattr(config, section), section)
+        if section == "console":
+            for name, page in config.status_pages.items():
+                yield from walk(page, f"status_pages.{name}")
+
+
+def _section_of(key: str) -> str:
+    first = key.partition(".")[0]
+    return "console" if first == "status_pages" else first
 
 
 def _probed_elsewhere(config: Config) -> set[str]:

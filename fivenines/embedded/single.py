@@ -16,6 +16,7 @@ from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.supervision import Supervision
+from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines_core.model.listening import ListenAddress
 
 
@@ -68,7 +69,8 @@ def serve(
         runner = _SingleComponent(kind, zone, region, listen)
         supervision = Supervision(runner.name, reloader.config.state_dir)
         backups = taking_backups(reloader, run_by_up=False) if runner.takes_backups else contextlib.nullcontext()
-        async with runner.running(reloader), backups, supervision.started():
+        destinations = announcing_unusable_destinations(reloader) if kind == "cfa" else contextlib.nullcontext()
+        async with destinations, runner.running(reloader), backups, supervision.started():
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics

@@ -1,4 +1,4 @@
-"""Warn at the start of ``up`` about destinations that cannot be used, and keep a ticket open until they can (shell).
+"""Warn at the engine's start about destinations that cannot be used, and keep a ticket open until they can (shell).
 
 The monitor starts all the same: one team's missing file must not cost the other teams their pages.
 """

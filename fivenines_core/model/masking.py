@@ -73,7 +73,12 @@ def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = 
     spans = [*_secret_spans(text, secrets), *_registered_spans(text)]
     spans += _foreign_spans(text) if anywhere else _path_spans(text)
     text = _mask(text, spans)
-    return _QUERY.sub(r"\1\2…", _LOGIN.sub("…@", text) if "@" in text else text)
+    return _QUERY.sub(r"\1\2…", without_login(text))
+
+
+def without_login(text: str) -> str:
+    """Return the text with ``…`` in place of the user and the password of each URL."""
+    return _LOGIN.sub("…@", text) if "@" in text else text
 
 
 def path_tokens(path: str) -> list[str]:

@@ -12,7 +12,7 @@ from cfa.config.hours import is_within
 from cfa.config.report_schedule import parse_every
 from fivenines.config import Config, parse
 from fivenines.config.kind_doubts import kind_doubts
-from fivenines.embedded.config_files import malformed_settings
+from fivenines.embedded.config_files import destination_problems, malformed_settings
 from fivenines_core.io.schema_shape import shape_of, units_per_second
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import values_of
@@ -139,7 +139,7 @@ def test_a_key_with_a_unit_has_the_same_spellings():
         (
             Calendar.HOURS,
             ["9-12, 1-5", "09:00-05:00", "1-5 09:00-17:00", "9-17 sat 10-12", "7-8"],
-            ["22-6", "01:00-05:00"],
+            ["22-6", "01:00-05:00", "10-11", "10:00-11:30"],
         ),
         (
             Calendar.SCHEDULE,
@@ -241,6 +241,23 @@ def test_a_mail_server_may_be_written_as_a_url(written, meant):
     assert (smtp.host, smtp.port, smtp.security) == meant
 
 
+@pytest.mark.parametrize(
+    ("server", "remedy"),
+    [
+        ("ssl://x.org:465", "without ssl://"),
+        ("smtp://x.org/inbox", "without a path"),
+        ("smtp://ann@x.org", "username and password_file"),
+        ("smtps://ann%40x.org:hunter2@x.org:465", "username and password_file"),
+    ],
+)
+def test_a_mail_server_that_cannot_be_read_spoils_only_its_destination(server, remedy):
+    config = parse(f"notify:\n- webhook: http://hook.test/\n- mail: {{to: a@x.org, server: '{server}'}}\n", "my.yaml")
+    (problem,) = destination_problems(config)
+    assert problem.startswith("my.yaml:3: notify.1.mail.server: ")
+    assert remedy in problem
+    assert "hunter2" not in problem + config.cfa.model_dump_json()
+
+
 def test_a_start_can_name_a_console_url_that_would_break_the_links():
     (warning,) = malformed_settings(parse(SHOP + "cfa: {console_url: 'localhost:8080'}", "my.yaml"))
     assert warning.startswith("my.yaml:2: cfa.console_url: write an address such as http://")
@@ -274,8 +291,7 @@ def test_a_warning_names_the_line_and_the_reading():
         ("services: {db: 'http://db.test/', a: {checks: 'http://a.test/', needs: DB}}", "did you mean 'db'"),
         ("services: {a: {heartbeat: {every: 1h, methods: [get, post]}}}", "remove methods"),
         ("services: {a: {checks: [{url: 'http://a.test/', proxy: none}]}}", "write null"),
-        ("notify: {mail: {to: a@x.org, server: 'ssl://x.org'}}", "without ssl://"),
-        ("notify: {mail: {to: a@x.org, server: 'smtp://ann@x.org'}}", "add username and password_file"),
+        ("teams: {a: {tickets: 9am-5pm working hours}}", "leave these words out"),
         ("report: {every: daily}", "at least a week"),
         ("defaults: {remind: 1 month}", "months and years differ"),
         ("console: {login: {user_header: X, trusted_proxies: nginx}}", "not an IP address"),

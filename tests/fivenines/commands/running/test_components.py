@@ -6,6 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
+from fivenines.commands.running.foreground import make_reloader
 from fivenines.commands.shared.options import load_effective_config
 from fivenines.config import Config
 from fivenines.embedded.resolved import save
@@ -54,6 +55,16 @@ def test_the_settings_of_an_earlier_stack_never_replace_those_of_the_file(
         for path in (mine, None):
             settings = load_effective_config(path).cfa
             assert (settings.false_pages_per_year, settings.operator_token_file) == expected, text
+
+
+def test_every_start_warns_of_a_malformed_setting(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("fivenines.commands.running.components.serve", lambda *_: None)
+    file = tmp_path / "mine.yaml"
+    file.write_text("cfa: {console_url: 'localhost:8080'}\n", encoding="utf-8")
+    warning = "mine.yaml:1: cfa.console_url: write an address such as"
+    make_reloader(file, tmp_path / "state")
+    assert warning in capsys.readouterr().err
+    assert warning in CliRunner().invoke(app, ["cfa", "run", "--config", str(file)]).stderr
 
 
 def test_the_version_is_printed() -> None:
