@@ -103,7 +103,7 @@ WORDING = {
         "destination of fivenines",
         "fivenines cannot use a destination",
         "Until it is repaired, its pages may wait, or acknowledgements made there go unseen.",
-        "supply or correct its file or key; `fivenines config check --ask` then tests it",
+        "supply or correct its file, address or key; `fivenines config check --ask` then tests it",
         "usable again",
     ),
     TroubleKind.SUBSCRIBER_MAIL_FAILED: Wording(
