@@ -16,6 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validat
 from cfa.config.hours import Hours
 from fivenines_core.model.input_kinds import ListOf, Names, Recipients, Words
 from fivenines_core.model.listening import is_loopback
+from fivenines_core.model.name_lists import without_display_names
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
@@ -117,6 +118,9 @@ def checked_url(url: str) -> str:
     return url
 
 
+MAIL_ADDRESS_REMEDY = "write it like ops@example.org, and leave out a name that has a comma"
+
+
 def is_mail_address(text: str) -> bool:
     """Return whether the text is a single mail address without a display name."""
     return bool(re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", text)) and text.isprintable()
@@ -145,6 +149,11 @@ class SmtpConfig(Frozen):
     sender: Public = Field(description="The From address of the mails.")
     recipients: Recipients = Field(min_length=1, max_length=50)
 
+    @field_validator("sender")
+    @classmethod
+    def _remove_display_name(cls, sender: str) -> str:
+        return without_display_names(sender)
+
     @field_validator("recipients")
     @classmethod
     def _remove_repeats(cls, addresses: tuple[str, ...]) -> tuple[str, ...]:
@@ -158,7 +167,7 @@ class SmtpConfig(Frozen):
             raise ValueError("username and password_file belong together; password can take the file's place")
         for address in (self.sender, *self.recipients):
             if not is_mail_address(address):
-                raise ValueError(f"{address!r} is not a mail address; write it like ops@example.org, without a name")
+                raise ValueError(f"{address!r} is not a mail address; {MAIL_ADDRESS_REMEDY}")
         return self
 
 

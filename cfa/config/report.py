@@ -8,7 +8,7 @@ from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, field_validator, model_validator
 
-from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
+from cfa.config.destinations import MAIL_ADDRESS_REMEDY, Frozen, SmtpConfig, checked_url, is_mail_address
 from cfa.config.report_schedule import ScheduleUnit, parse_every
 from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, ListOf, Names, Recipients
 from fivenines_core.model.settings import Folder, Holds, Public, Url
@@ -48,7 +48,7 @@ class Receiver(Frozen):
             checked_url(self.endpoint_url)
         for address in self.addresses:
             if not is_mail_address(address):
-                raise ValueError(f"{address!r} is not a mail address; write it like boss@example.org, without a name")
+                raise ValueError(f"{address!r} is not a mail address; {MAIL_ADDRESS_REMEDY}")
         return self
 
 

@@ -16,6 +16,7 @@ ScheduleUnit = Literal["week", "month", "quarter", "year"]
 _UNITS: dict[str, ScheduleUnit] = {unit + end: unit for unit in get_args(ScheduleUnit) for end in ("", "s", "ly")}
 _UNITS["annually"] = "year"
 _DEFAULT_TIME = dt.time(8)
+_DAY_OF_MONTH = re.compile(r"\d+(st|nd|rd|th)")
 
 
 class Every(NamedTuple):
@@ -52,7 +53,7 @@ def _parse(text: str) -> Every:
     refuse_time_zone(text)
     words = re.sub(r",|\b(at|on|every)\b", " ", plain_spelling(text)).split()
     time = _DEFAULT_TIME
-    if len(words) > 1 and words[-1][0].isdigit():
+    if len(words) > 1 and words[-1][0].isdigit() and not _DAY_OF_MONTH.fullmatch(words[-1]):
         time = parse_time_of_day(words.pop())
     match [word.rstrip(".") for word in words]:
         case [unit] if unit in _UNITS:

@@ -25,13 +25,18 @@ def start_after(first: float, repeat: Repeat, zone: str, at: float) -> float:
         days += 1
 
 
+def is_weekend(local: datetime) -> bool:
+    """Return whether a time is on a day that the repetition ``weekdays`` leaves out."""
+    return local.isoweekday() > _FRIDAY
+
+
 @lru_cache(maxsize=16_384)
 def _start_on_day(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
     """Return the start of the window that lies so many ``days`` after the first, or None if that day has none."""
     local = datetime.fromtimestamp(first, ZoneInfo(zone)) + timedelta(days=days)
     if days % DAYS_APART[repeat] != 0:
         return None
-    if repeat == "weekdays" and local.isoweekday() > _FRIDAY:
+    if repeat == "weekdays" and is_weekend(local):
         return None
     # The first window keeps the time that it was given, even if that is the second occurrence of a local time.
     return first if days == 0 else local.timestamp()

@@ -7,6 +7,7 @@ from contextlib import suppress
 from cfa.config.hours import hours_doubt
 from cfa.config.report_schedule import schedule_doubt
 from fivenines.config.report_targets import is_unmistakable, split_targets, target_settings
+from fivenines_core.io.quantities import thousands_doubt
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.clock_times import time_of_day_doubt
@@ -29,6 +30,8 @@ def kind_doubts(leaf: Node, setting: SchemaShape) -> Iterator[str]:
         return
     if ListOf.NAMES in setting.marks and leaf.plain:
         yield from _name_doubts(leaf.text(), setting)
+    if setting.marks & set(Duration) and (doubt := thousands_doubt(leaf.text())):
+        yield doubt
     for mark in setting.marks & _DOUBTS.keys():
         with suppress(ValueError):  # one entry of a list of hours need not be valid alone
             if doubt := _DOUBTS[mark](leaf.text()):
@@ -39,7 +42,7 @@ def _name_doubts(text: str, setting: SchemaShape) -> Iterator[str]:
     # Unlike other names, those of locations have always been split within the entries of a list too.
     is_split = "array" in setting.types or setting.setting == "from"
     if is_split:
-        doubtful = [name for name in split_names(text) if " " in name and "/" not in name]
+        doubtful = [name for name in split_names(text) if re.search(r"[ |]", name) and "/" not in name]
     else:
         doubtful = [text] if len(split_names(text)) > 1 else []
     for name in doubtful:

@@ -11,4 +11,4 @@ def parse_objective(value: object) -> float:
         ratio = parse_ratio(value) if parse_ratio(value) <= 1 else parse_ratio(f"{value}%")
         if 0.5 <= ratio < 1:
             return ratio
-    raise ValueError(f"{value} is not an objective; write a share below 100 %, such as 99.9 %")
+    raise ValueError(f"{value} is not an objective; write a share below 100 % and of at least 50 %, such as 99.9 %")

@@ -5,7 +5,7 @@ import ssl
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from cfa.config.destinations import Destination
+from cfa.config.destinations import Destination, SmtpConfig
 from collector.gateway.declared import read_declarations
 from dashboards.config.logo import read_logo
 from fivenines_core.io.certificates import load_ca_file, load_certificate
@@ -19,8 +19,8 @@ def check_form(setting: Setting, text: str) -> None:
     must_be_url = Form.URL in marks or (Form.URL_OR_PATH in marks and text.startswith(("http:", "https:")))
     if must_be_url and text and not _is_url(text):
         raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
-    if Form.HOST in marks:
-        _check_host(text)
+    if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
+        raise ValueError(_host_remedy(setting, text))
     if Form.PATTERN in marks:
         try:
             re.compile(text)
@@ -56,13 +56,15 @@ def check_file(setting: Setting) -> None:
                 raise ValueError("; ".join(problems.values()))
 
 
-def _check_host(text: str) -> None:
-    if "://" in text and "@" in text:
-        raise ValueError("write the host without a scheme and a login; a login belongs in username and password_file")
-    if "://" in text:
-        raise ValueError(f"write the host without {text.partition('://')[0]}:// and without a path, not {text!r}")
-    if re.search(r"[/@,\s]|^[^:]+:\d+$", text):
-        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
+def _host_remedy(setting: Setting, text: str) -> str:
+    if not isinstance(setting.model, SmtpConfig):
+        return f"write a host's name or IP address alone, without scheme and port, not {text!r}"
+    if "@" in text:
+        return "a mail server's address holds no login; write that as username and password_file"
+    return (
+        f"{text!r} is not a mail server; the key server takes HOST, HOST:PORT or, for TLS from the start, "
+        "smtps://HOST:PORT, and the key host takes the name alone"
+    )
 
 
 def _load_with_key(setting: Setting, certificate: Path) -> None:

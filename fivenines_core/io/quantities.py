@@ -44,6 +44,15 @@ def _remedy(text: str) -> str:
     return "write it like 500ms, 5s, 10m or 1h30m"
 
 
+def thousands_doubt(text: str) -> str | None:
+    """Return a warning for a duration such as ``1.500 ms``. In many countries, that point separates the thousands."""
+    match = re.fullmatch(r"(?i)([1-9]\d{0,2})\.(\d{3})\s*(ms|msecs?|milliseconds?)", text.strip())
+    if match is None:
+        return None
+    before, after = match[1], match[2]
+    return f"the point in {match[0]} is read as a decimal point; for {before}{after} ms, leave it out"
+
+
 def parse_seconds(value: str | float) -> float:
     """Parse a duration; a bare number means seconds, even if it is quoted. Raise ValueError if invalid."""
     is_number = isinstance(value, str) and re.fullmatch(r"\s*[0-9]+(\.[0-9]+)?\s*", value)

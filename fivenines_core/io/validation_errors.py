@@ -142,7 +142,7 @@ def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
     kinds = {dict: "keys and values", list: "a list", type(None): "an empty value"}
     given = kinds.get(type(value)) or without_secrets(repr(value))[:80]
     if "Port could not be cast" in error["msg"]:  # urllib's text repeats what may be the start of a password
-        return "the port of this address is not a number; a login does not belong in an address"
+        return "the port of this address is not a number; write only digits after the colon, and leave out any login"
     if value is None and kind.endswith("_type"):
         return "it has no value; write one, indent what belongs to it, or remove it"
     if kind == "string_pattern_mismatch":

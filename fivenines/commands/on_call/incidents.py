@@ -13,7 +13,8 @@ from fivenines.commands.display.views import incident_table, incident_text
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
-from fivenines.commands.shared.flag_kinds import names_option
+from fivenines.commands.shared.flag_kinds import names_option, warn
+from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import (
     ByOption,
     CfaOption,
@@ -102,12 +103,17 @@ def incidents(
             case ["ack", name] if team and not services:
                 own = _failing_services(client.incident(name), team, instance)
                 _update(client, name, "acknowledge", by=by, text=comment, services=own, as_json=as_json)
+            case ["list"] if team:
+                fail("fivenines incidents: --team is only for ack. To narrow the list, use --service.")
             case _ if team:
                 fail("fivenines incidents: write ack ID --team NAME, without --service.")
             case ["list"] if len(services) > 1:
                 fail("fivenines incidents: the list takes one --service. Run the command once for each.")
             case ["list"]:
-                _print_list(client.search_json({**filters, "state": state, "limit": limit}), state, as_json)
+                found = client.search_json({**filters, "state": state, "limit": limit})
+                if services and not found["incidents"]:
+                    _warn_if_unknown(services[0], instance)
+                _print_list(found, state, as_json)
             case ["show", name]:
                 _print_incident(client.incident_json(name), as_json)
             case ["note", name, *text] if text:
@@ -131,6 +137,12 @@ def _failing_services(incident: Incident, team: str, instance: Instance) -> list
     if not (own := [name for name in instance.services_by_team[team] if name in failing]):
         fail(f"No service of {team} is failing in {incident.id}. To acknowledge all of it, leave out --team.")
     return own
+
+
+def _warn_if_unknown(service: str, instance: Instance) -> None:
+    """Keep a misspelt name from passing for an all-clear. It is no error, because the service may have been removed."""
+    if instance.services and not is_part(service) and service not in instance.services:
+        warn("--service", f"no service is called {service!r} now. {suggest_names(service, instance.services)}")
 
 
 def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn:

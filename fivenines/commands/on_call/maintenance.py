@@ -8,13 +8,14 @@ also records an exclusion there.
 import asyncio
 import shlex
 import time
+from datetime import datetime
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import typer
 
 from cfa.incidents import silence
-from cfa.incidents.recurrence import Repeat
+from cfa.incidents.recurrence import Repeat, is_weekend
 from fivenines.clients.alarm_engine import EngineUnreachable, ReplyLost, RequestRejected
 from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
@@ -35,6 +36,7 @@ from fivenines.commands.shared.options_operators import (
     ScopeOption,
     StartOption,
     escape_invalid_utf8,
+    format_scope,
     operator_name,
     parse_scope,
     parse_time_span,
@@ -86,6 +88,8 @@ def add(
     request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     request |= {"exclude": True} if exclude else {}
+    if start and repeat == "weekdays" and is_weekend(datetime.fromtimestamp(request["starts_at"], zone)):
+        warn("--repeat", "weekdays are Monday to Friday, so there is no window on the day of --start")
     if exclude and not repeat:
         _refuse_past_work(request, zone)
     try:
@@ -149,8 +153,7 @@ def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
 
 def _print_window(created: Mute, scope: dict[str, str], zone: ZoneInfo) -> None:
     when = format_recurrence(created) + format_time_range(created.span.starts_at, created.span.ends_at, zone)
-    covered = " and ".join(f"{key} {name}" for key, name in scope.items())
-    typer.echo(f"{created.id}: maintenance of {covered}, {when}")
+    typer.echo(f"{created.id}: maintenance of {format_scope(scope)}, {when}")
     if created.exclude:
         typer.echo("It pages nobody in that time, and its downtime does not count against uptime.")
     else:

@@ -19,6 +19,7 @@ from fivenines.commands.shared.options_operators import (
     ScopeOption,
     StartOption,
     escape_invalid_utf8,
+    format_scope,
     operator_name,
     parse_scope,
     parse_time_span,
@@ -76,7 +77,8 @@ def add(
     else:
         mute = read(created, Mute)
         when = format_time_range(mute.starts_at, mute.ends_at, zone)
-        typer.echo(f"{mute.id}: {when}; end it with: fivenines silence expire {mute.id}")
+        covered = format_scope(request["scope"])
+        typer.echo(f"{mute.id}: silence of {covered}, {when}; end it with: fivenines silence expire {mute.id}")
 
 
 @silence.command("list")

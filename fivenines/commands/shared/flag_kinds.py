@@ -15,7 +15,7 @@ import typer
 
 from fivenines.commands.shared.output import fail
 from fivenines.commands.shared.time_forms import parse_time
-from fivenines_core.io.quantities import parse_duration
+from fivenines_core.io.quantities import parse_duration, thousands_doubt
 from fivenines_core.model.clock_times import time_of_day_doubt
 from fivenines_core.model.name_lists import split_names, split_recipients
 
@@ -53,6 +53,8 @@ class Duration(_Typed):
 
     def seconds(self) -> float:
         """Return the duration, or exit with status 2."""
+        if doubt := thousands_doubt(self.text):
+            warn(self.flag, doubt)
         try:
             return parse_duration(self._with_unit())
         except ValueError as error:

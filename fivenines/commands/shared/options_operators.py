@@ -70,6 +70,11 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     return scope
 
 
+def format_scope(scope: dict[str, str]) -> str:
+    """Format a scope like ``service shop and zone az1``."""
+    return " and ".join(f"{key} {name}" for key, name in scope.items()) or "everything"
+
+
 def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None, zone: tzinfo) -> dict[str, float]:
     """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):

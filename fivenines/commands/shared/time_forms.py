@@ -118,6 +118,8 @@ def _parse_clock(clock: str) -> dt.time:
         raise ValueError("the time of day is missing")
     if re.fullmatch(r"\d\d:\d\d:\d\d", clock):  # as notifications show it
         return dt.time.fromisoformat(clock)
+    if re.fullmatch(r"[\d:.]+ ?([ap]m)? ?(-|to) ?[\d:.]+ ?([ap]m)?", clock):
+        raise ValueError("it is a range, so give its start and its end in separate options")
     return parse_time_of_day(clock)
 
 

@@ -133,7 +133,7 @@ def test_a_key_with_a_unit_has_the_same_spellings():
 @pytest.mark.parametrize(
     ("kind", "doubtful", "clear"),
     [
-        (Duration.TIMEOUT, ["500"], ["5", "500s", "50ms"]),
+        (Duration.TIMEOUT, ["500", "1.500 ms"], ["5", "500s", "50ms", "1.500s"]),
         (Duration.SECONDS, ["5000", "5ms", "5"], ["0", "5s", "30", "3600"]),
         (Duration.MINUTES, ["15", "1440", "0.5", "5ms"], ["0", "15s", "900"]),
         (
@@ -244,8 +244,8 @@ def test_a_mail_server_may_be_written_as_a_url(written, meant):
 @pytest.mark.parametrize(
     ("server", "remedy"),
     [
-        ("ssl://x.org:465", "without ssl://"),
-        ("smtp://x.org/inbox", "without a path"),
+        ("ssl://x.org:465", "smtps://HOST:PORT"),
+        ("x.org 587", "HOST:PORT"),
         ("smtp://ann@x.org", "username and password_file"),
         ("smtps://ann%40x.org:hunter2@x.org:465", "username and password_file"),
     ],
@@ -256,6 +256,16 @@ def test_a_mail_server_that_cannot_be_read_spoils_only_its_destination(server, r
     assert problem.startswith("my.yaml:3: notify.1.mail.server: ")
     assert remedy in problem
     assert "hunter2" not in problem + config.cfa.model_dump_json()
+
+
+def test_a_sender_may_have_a_name_like_a_recipient():
+    config = parse("notify: {mail: {to: a@x.org, from: 'Monitoring <mon@x.org>'}}", "my.yaml")
+    assert config.cfa.mail_server.sender == "mon@x.org"
+
+
+def test_groups_that_are_joined_by_a_bar_get_a_warning():
+    login = "console: {login: {user_header: U, groups_header: G, trusted_proxies: 10.0.0.1, operators: sre|admins}}"
+    assert "'sre|admins' is read as one name" in warnings(SHOP + login)
 
 
 def test_a_start_can_name_a_console_url_that_would_break_the_links():
@@ -292,6 +302,10 @@ def test_a_warning_names_the_line_and_the_reading():
         ("services: {a: {heartbeat: {every: 1h, methods: [get, post]}}}", "remove methods"),
         ("services: {a: {checks: [{url: 'http://a.test/', proxy: none}]}}", "write null"),
         ("teams: {a: {tickets: 9am-5pm working hours}}", "leave these words out"),
+        ("report: {every: monthly on the 5th}", "always written on the first day"),
+        ("defaults: {objective: 0.999%}", "at least 50 %"),
+        ("notify: {mail: {to: 'Doe, Jo <a@x.org>'}}", "a name that has a comma"),
+        ("notify: {mail: {to: a@x.org, server: 'x.org:587 (STARTTLS)'}}", "only digits after the colon"),
         ("report: {every: daily}", "at least a week"),
         ("defaults: {remind: 1 month}", "months and years differ"),
         ("console: {login: {user_header: X, trusted_proxies: nginx}}", "not an IP address"),

@@ -97,6 +97,7 @@ def test_a_comment_keeps_pasted_text_and_cannot_control_the_terminal(config: Pat
         config, "silence", "add", "--scope", "zone=az4", "--anyway", "--for", "5 min", "--comment", comment
     )
     assert (status, " UTC" in made) == (0, True)
+    assert ": silence of zone az4, " in made
     assert json.loads(run(config, "silence", "list", "--json")[1])[0]["comment"] == comment
     assert "error:\tno\u00a0route\n      \\x1b[2Jagain" in run(config, "silence", "list")[1]
     assert run(config, "silence", "expire", made.split(":")[0])[0] == 0
@@ -157,6 +158,21 @@ def test_typed_times_are_in_the_configured_time_zone(config: Path, tmp_path: Pat
     _, output = run(tokyo, command, "add", *SHOP[2:], "--start", "02:00", "--for", "1h")
     assert "03:00:00 JST" in output
     assert run(tokyo, command, "expire", output.split(":")[0])[0] == 0
+
+
+@pytest.mark.parametrize(("day", "warns"), [("sat", True), ("fri", False)])
+def test_weekdays_that_start_on_a_weekend_get_a_warning(config: Path, day: str, warns: bool) -> None:
+    status, made = run(config, *SHOP, "--start", f"{day} 02:00", "--for", "1h", "--repeat", "weekdays")
+    assert (status, "no window on the day of --start" in made) == (0, warns)
+    assert run(config, "maintenance", "expire", made.split("expire ")[-1].strip())[0] == 0
+
+
+def test_a_misspelt_service_does_not_pass_for_one_without_incidents(config: Path, tmp_path: Path) -> None:
+    with_service = tmp_path / "fivenines.yaml"
+    with_service.write_text(config.read_text() + "services: {bakery: 'http://bakery.test/'}\n")
+    assert "Did you mean bakery?" in run(with_service, "incidents", "--service", "bakrey")[1]
+    assert run(with_service, "incidents", "--service", "bakery") == (0, "no incidents\n")
+    assert "--team is only for ack" in run(with_service, "incidents", "--team", "web")[1]
 
 
 def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) -> None:
