@@ -14,7 +14,7 @@ from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
-from fivenines.commands.shared.output import FINDING, JsonOption, print_json
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 
 POLL_SECONDS = 0.5
 GRACE_SECONDS = 5.0
@@ -31,7 +31,7 @@ def page(
     """Show the schedule and results of test pages, or send one.
 
     Exit status 1 if the latest test page was late at any destination. With --now, a page marked as a test goes to the
-    real destinations, so people on call are alerted.
+    real destinations, so people on call are alerted. The exit status is then 0 only if all of them accept it in time.
 
     Example: fivenines drill page --now
     """
@@ -46,6 +46,8 @@ def page(
         print_json({**response, "drills": drills})
     else:
         typer.echo("\n".join(_format_drills(response, drills, instance)))
+    if now and drills[0]["passed"] is None:
+        fail(_explain_missing_verdict(drills[0]), FINDING)
     raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
@@ -59,6 +61,16 @@ def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]
         if drill["id"] != drill_id or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
             return response
         time.sleep(POLL_SECONDS)
+
+
+def _explain_missing_verdict(drill: dict[str, Any]) -> str:
+    if drill["acknowledged_at"] is not None:
+        cause = "It was acknowledged first, which ended the test."
+    elif drill["ended_at"] is not None:
+        cause = "The test was ended early, usually by a real page."
+    else:
+        cause = "The alarm engine has not judged it in time."
+    return f"Not every destination has accepted the test page. {cause} Run the command again later."
 
 
 def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]], instance: Instance) -> list[str]:

@@ -100,6 +100,15 @@ def test_a_test_page_is_known_to_be_on_its_way():
         assert "the test page was started" in failing("drill page --now", cfa={"port": port})
 
 
+def test_a_test_page_that_a_real_one_interrupts_proves_nothing():
+    webhook = {"name": "webhook", "seconds": None, "in_time": None, "error": "HTTP 500"}
+    drill = {"id": "t-1", "scope": {}, "began_at": 0, "ended_at": 17, "acknowledged_at": None, "passed": None}
+    drills = {"next_at": None, "objective_seconds": 30, "drills": [drill | {"destinations": [webhook]}]}
+    with peer((200, {"id": "t-1"}), (200, drills), (200, drills)) as port:
+        assert "The test was ended early" in failing("drill page --now", 1, cfa={"port": port})
+        assert "no verdict" in failing("drill page", 0, cfa={"port": port})
+
+
 def test_dashboards_that_were_pushed_are_listed():
     with peer((200, {"uid": "f", "title": "fivenines"}), (404, {"message": "none"}), (200, {})) as port:
         assert failing("dashboards push", grafana={"url": f"http://127.0.0.1:{port}"}).count(": created, ") == 1
