@@ -118,12 +118,16 @@ def checked_url(url: str) -> str:
     return url
 
 
-MAIL_ADDRESS_REMEDY = "write it like ops@example.org, and leave out a name that has a comma"
-
-
 def is_mail_address(text: str) -> bool:
     """Return whether the text is a single mail address without a display name."""
     return bool(re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", text)) and text.isprintable()
+
+
+def check_mail_address(text: str, example: str) -> None:
+    """Raise ``ValueError`` unless the text is a single mail address."""
+    if not is_mail_address(text):
+        remedy = f"write it like {example}, and leave out a name that has a comma"
+        raise ValueError(f"{text!r} is not a mail address; {remedy}")
 
 
 class SmtpConfig(Frozen):
@@ -166,8 +170,7 @@ class SmtpConfig(Frozen):
         if (self.username is not None) != (self.password_file is not None) + (self.password is not None):
             raise ValueError("username and password_file belong together; password can take the file's place")
         for address in (self.sender, *self.recipients):
-            if not is_mail_address(address):
-                raise ValueError(f"{address!r} is not a mail address; {MAIL_ADDRESS_REMEDY}")
+            check_mail_address(address, example="ops@example.org")
         return self
 
 

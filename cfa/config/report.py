@@ -8,7 +8,7 @@ from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, field_validator, model_validator
 
-from cfa.config.destinations import MAIL_ADDRESS_REMEDY, Frozen, SmtpConfig, checked_url, is_mail_address
+from cfa.config.destinations import Frozen, SmtpConfig, check_mail_address, checked_url
 from cfa.config.report_schedule import ScheduleUnit, parse_every
 from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, ListOf, Names, Recipients
 from fivenines_core.model.settings import Folder, Holds, Public, Url
@@ -47,8 +47,7 @@ class Receiver(Frozen):
         if self.endpoint_url:
             checked_url(self.endpoint_url)
         for address in self.addresses:
-            if not is_mail_address(address):
-                raise ValueError(f"{address!r} is not a mail address; {MAIL_ADDRESS_REMEDY}")
+            check_mail_address(address, example="boss@example.org")
         return self
 
 
