@@ -99,6 +99,8 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
     """Each panel, annotation and variable has data, and the boards show the fault."""
     async with generated_prometheus(stack, tmp_path) as url:
         await until(url, lambda now: now.values("sum(up)"), [21])
+        # An earlier test's incident may still be open, and would be taken for this fault's.
+        await until(url, lambda now: now.shown("service", "State"), [q.OK])
         began = time.time()
         fault = stack.command(
             "fault", "add", "version", "router=az3-router-1", "version=9.9.9", "probability=0.5", "--for", "8m"
