@@ -14,11 +14,12 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, c
 from cfa.config.destinations import KINDS, Destination, SmtpConfig, is_mail_address
 from fivenines_core.model.input_kinds import ListOf, Recipients
 from fivenines_core.model.listening import is_loopback
-from fivenines_core.model.masking import without_login
+from fivenines_core.model.masking import without_login_and_query
 from fivenines_core.model.settings import Holds, NeededBy, Public
 
 SMTPS_PORT = 465
-_SMTP_URL = re.compile(r"(?i)smtps?://([\w.-]+|\[[0-9a-f:]+\])(:\d+)?/?")
+MAX_PORT = 65535
+_SMTP_URL = re.compile(r"(?i)smtps?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?/?")
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
 """A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
 
@@ -78,9 +79,9 @@ def _expand_mail(value: Any) -> dict[str, Any]:
 
 def _mail_server(text: str) -> dict[str, Any]:
     """Return the host, port and security of ``HOST`` or ``HOST:PORT``, which may follow ``smtp://`` or ``smtps://``."""
-    if "://" in text and not _SMTP_URL.fullmatch(text):
+    if "://" in text and not _is_smtp_url(text):
         # An error here would stop the start, and with it all other destinations. The check of the host names this one.
-        return {"host": without_login(text)}
+        return {"host": without_login_and_query(text)}
     server = urlsplit(text if "://" in text else f"//{text}")
     host = server.hostname or ""
     if server.scheme == "smtps":
@@ -88,6 +89,13 @@ def _mail_server(text: str) -> dict[str, Any]:
     if is_loopback(host):
         return {"host": host, "port": server.port, "security": "plain"}
     return {"host": host, "port": server.port, "security": "tls" if server.port == SMTPS_PORT else "starttls"}
+
+
+def _is_smtp_url(text: str) -> bool:
+    url = _SMTP_URL.fullmatch(text)
+    if url is None:
+        return False
+    return url["port"] is None or 1 <= int(url["port"]) <= MAX_PORT
 
 
 Mail = Annotated[

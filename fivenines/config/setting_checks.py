@@ -63,7 +63,7 @@ def _host_remedy(setting: Setting, text: str) -> str:
         return "a mail server's address holds no login; write that as username and password_file"
     return (
         f"{text!r} is not a mail server; the key server takes HOST, HOST:PORT or, for TLS from the start, "
-        "smtps://HOST:PORT, and the key host takes the name alone"
+        "smtps://HOST:PORT, with a port from 1 to 65535, and the key host takes the name alone"
     )
 
 

@@ -21,7 +21,7 @@ from fivenines_core.io.certificates import UnusableFile
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
-from fivenines_core.model.masking import without_login, without_secrets
+from fivenines_core.model.masking import without_login_and_query, without_secrets
 from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
 
 SECTIONS = tuple(
@@ -29,6 +29,8 @@ SECTIONS = tuple(
     for name, field in Config.model_fields.items()
     if name not in (*Watched.model_fields, "unfilled") and isinstance(field.default, BaseModel)
 )
+_STATUS_PAGES_SECTION = "console"
+"""The status pages count as the console's, because it reads their logos."""
 _ENDPOINT_KEYS = ("canary.endpoints.", "canary.secret_access_key_file", "canary.ca_file")
 _DESTINATION_KEYS = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, NeededBy.NOTIFICATIONS))
 
@@ -132,8 +134,8 @@ class _WrittenValues:
 
     @staticmethod
     def _comparable(text: str) -> Path:
-        # A mail server's URL has lost its login on the way into the settings.
-        return Path(expand_home(without_login(text)))
+        # A mail server's URL has lost its login and its query on the way into the settings.
+        return Path(expand_home(without_login_and_query(text)))
 
 
 def _setting_problems(
@@ -159,17 +161,17 @@ def _setting_problems(
 
 
 def _settings_of(config: Config, sections: Iterable[str]) -> Iterator[Setting]:
-    """Yield the settings of these sections. The status pages count as the console's, because it reads their logos."""
+    """Yield the settings of these sections."""
     for section in sections:
         yield from walk(getattr(config, section), section)
-        if section == "console":
+        if section == _STATUS_PAGES_SECTION:
             for name, page in config.status_pages.items():
                 yield from walk(page, f"status_pages.{name}")
 
 
 def _section_of(key: str) -> str:
     first = key.partition(".")[0]
-    return "console" if first == "status_pages" else first
+    return _STATUS_PAGES_SECTION if first == "status_pages" else first
 
 
 def _probed_elsewhere(config: Config) -> set[str]:

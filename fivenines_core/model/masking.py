@@ -72,13 +72,14 @@ def without_secrets(text: str, secrets: Iterable[str] = (), *, anywhere: bool = 
     text = _LONG_WORD.sub("…", text)
     spans = [*_secret_spans(text, secrets), *_registered_spans(text)]
     spans += _foreign_spans(text) if anywhere else _path_spans(text)
-    text = _mask(text, spans)
-    return _QUERY.sub(r"\1\2…", without_login(text))
+    return without_login_and_query(_mask(text, spans))
 
 
-def without_login(text: str) -> str:
-    """Return the text with ``…`` in place of the user and the password of each URL."""
-    return _LOGIN.sub("…@", text) if "@" in text else text
+def without_login_and_query(text: str) -> str:
+    """Return the text with ``…`` in place of the user, the password and the query of each URL."""
+    if "@" in text:
+        text = _LOGIN.sub("…@", text)
+    return _QUERY.sub(r"\1\2…", text)
 
 
 def path_tokens(path: str) -> list[str]:

@@ -246,6 +246,9 @@ def test_a_mail_server_may_be_written_as_a_url(written, meant):
     [
         ("ssl://x.org:465", "smtps://HOST:PORT"),
         ("x.org 587", "HOST:PORT"),
+        ("smtp://x.org:99999", "a port from 1 to 65535"),
+        ("smtps://x.org:0", "a port from 1 to 65535"),
+        ("smtp://x.org:587?user=ann&pass=hunter2", "HOST:PORT"),
         ("smtp://ann@x.org", "username and password_file"),
         ("smtps://ann%40x.org:hunter2@x.org:465", "username and password_file"),
     ],
