@@ -112,7 +112,7 @@ def incidents(
             case ["list"]:
                 found = client.search_json({**filters, "state": state, "limit": limit})
                 if services and not found["incidents"]:
-                    _warn_if_unknown(services[0], instance)
+                    _warn_if_unknown(services[0], client, instance)
                 _print_list(found, state, as_json)
             case ["show", name]:
                 _print_incident(client.incident_json(name), as_json)
@@ -139,9 +139,13 @@ def _failing_services(incident: Incident, team: str, instance: Instance) -> list
     return own
 
 
-def _warn_if_unknown(service: str, instance: Instance) -> None:
+def _warn_if_unknown(service: str, client: AlarmEngineClient, instance: Instance) -> None:
     """Keep a misspelt name from passing for an all-clear. It is no error, because the service may have been removed."""
-    if instance.services and not is_part(service) and service not in instance.services:
+    if not instance.services or is_part(service) or service in instance.services:
+        return
+    try:
+        client.service(service)  # the alarm engine also knows the store, and the services that only send counts
+    except RequestRejected:
         warn("--service", f"no service is called {service!r} now. {suggest_names(service, instance.services)}")
 
 

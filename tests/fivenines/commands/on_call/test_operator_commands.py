@@ -24,6 +24,7 @@ from tests.cfa.shell_world import incident
 from tests.ports import free_port
 
 RUN = CliRunner()
+KNOWN_ONLY_TO_THE_ENGINE = "dairy"
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +45,8 @@ def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     async def serve() -> None:
         engine_ready, collects = asyncio.Event(), asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(server.run(CfaConfig.model_validate(cfa), engine_ready))
+            engine_settings = CfaConfig.model_validate(cfa | {"services": {KNOWN_ONLY_TO_THE_ENGINE: 10}})
+            tasks.create_task(server.run(engine_settings, engine_ready))
             tasks.create_task(collector.process.run(CollectorConfig.model_validate(ledger), collects))
             await engine_ready.wait()
             await collects.wait()
@@ -172,6 +174,7 @@ def test_a_misspelt_service_does_not_pass_for_one_without_incidents(config: Path
     with_service.write_text(config.read_text() + "services: {bakery: 'http://bakery.test/'}\n")
     assert "Did you mean bakery?" in run(with_service, "incidents", "--service", "bakrey")[1]
     assert run(with_service, "incidents", "--service", "bakery") == (0, "no incidents\n")
+    assert run(with_service, "incidents", "--service", KNOWN_ONLY_TO_THE_ENGINE) == (0, "no incidents\n")
     assert "--team is only for ack" in run(with_service, "incidents", "--team", "web")[1]
 
 
