@@ -66,8 +66,10 @@ def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]
 def _explain_missing_verdict(drill: dict[str, Any]) -> str:
     if drill["acknowledged_at"] is not None:
         cause = "It was acknowledged first, which ended the test."
+    elif drill["ended_because"] == "a_real_page_goes_first":
+        cause = "A real page ended the test early."
     elif drill["ended_at"] is not None:
-        cause = "The test was ended early, usually by a real page."
+        cause = "The test was ended early."
     else:
         cause = "The alarm engine has not judged it in time."
     return f"Not every destination has accepted the test page. {cause} Run the command again later."

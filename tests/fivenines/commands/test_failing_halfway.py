@@ -15,6 +15,8 @@ import pytest
 from typer.testing import CliRunner
 
 from canary.dynamodb.signature import Signer
+from cfa.fire_drills.rules import REAL_PAGE
+from cfa.incidents.actions import RESOLVED
 from cluster.contract.store import KeyAttribute, Table
 from dashboards.rules.build import render_files
 from fivenines.cli import app
@@ -100,12 +102,16 @@ def test_a_test_page_is_known_to_be_on_its_way():
         assert "the test page was started" in failing("drill page --now", cfa={"port": port})
 
 
-def test_a_test_page_that_a_real_one_interrupts_proves_nothing():
+@pytest.mark.parametrize(
+    ("reason", "cause"), [(REAL_PAGE, "A real page ended the test early."), (RESOLVED, "The test was ended early.")]
+)
+def test_a_test_page_that_is_interrupted_proves_nothing(reason, cause):
     webhook = {"name": "webhook", "seconds": None, "in_time": None, "error": "HTTP 500"}
     drill = {"id": "t-1", "scope": {}, "began_at": 0, "ended_at": 17, "acknowledged_at": None, "passed": None}
-    drills = {"next_at": None, "objective_seconds": 30, "drills": [drill | {"destinations": [webhook]}]}
+    drill |= {"ended_because": reason, "destinations": [webhook]}
+    drills = {"next_at": None, "objective_seconds": 30, "drills": [drill]}
     with peer((200, {"id": "t-1"}), (200, drills), (200, drills)) as port:
-        assert "The test was ended early" in failing("drill page --now", 1, cfa={"port": port})
+        assert cause in failing("drill page --now", 1, cfa={"port": port})
         assert "no verdict" in failing("drill page", 0, cfa={"port": port})
 
 
