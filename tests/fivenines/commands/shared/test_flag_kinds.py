@@ -112,6 +112,13 @@ def test_durations(text):
         assert duration.seconds() == 5400, flag
 
 
+@pytest.mark.parametrize(("text", "meant", "warns"), [("1.500 ms", 0.0015, True), ("1.500s", 1.5, False)])
+def test_a_dot_that_may_separate_thousands_gets_a_warning(text, meant, warns, capsys):
+    for flag, duration in values(Duration, text):
+        assert duration.seconds() == meant, flag
+        assert bool(capsys.readouterr().err) == warns, flag
+
+
 def test_a_bare_number_is_refused_unless_a_release_gave_it_a_unit(capsys):
     released = {"watch --page-after": 15, "canary table --wait": 15, "ledger availability --days": 15 * 86_400}
     for flag, duration in values(Duration, "15"):
