@@ -38,8 +38,7 @@ def paged_destinations(cfa: CfaConfig) -> set[str]:
 def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
     """Yield an outage of each service or table, and one for each route that asks for more, such as a zone."""
     services = cfa.inventory.services
-    # Tables can be known from their traffic alone, so any name may then be that of a table.
-    has_tables = not services or bool(cfa.inventory.endpoints or cfa.counters_feed)
+    has_tables = _has_tables(cfa)
     named = {name for route in cfa.routes for name in _subjects_of(route)}
     named.update(name for step in cfa.escalations for name in step.services)
     subjects = {name for name in (*services, *named) if has_tables or owner_of(name) in services}
@@ -52,12 +51,38 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
         if _is_for_tickets(route) or not (route.scope or route.categories):
             continue
         scope = {key: values[0] for key, values in route.scope.items() if values}
+        if "endpoint" in scope:
+            endpoints = _endpoints_that_can_fail_alone(route, cfa)
+            if not endpoints:
+                continue
+            scope["endpoint"] = endpoints[0]
         scopes = [scope]
         if names := _subjects_of(route):
             scopes = [scope | {"service": name, "table": name} for name in names if name in subjects]
         for category in _ROUTED_CATEGORIES:
             if category in (route.categories or ("availability",)):
                 yield from (_outage(each, category) for each in scopes)
+
+
+def _has_tables(cfa: CfaConfig) -> bool:
+    """Return whether there may be tables. They can be known from their traffic alone, so they may have any name."""
+    return not cfa.inventory.services or bool(cfa.inventory.endpoints or cfa.counters_feed)
+
+
+def _endpoints_that_can_fail_alone(route: Route, cfa: CfaConfig) -> list[str]:
+    """Return those of a route's values of ``endpoint`` that the scope of an incident can have.
+
+    If a service's only check fails, the scope names the service instead.
+    """
+    services = cfa.inventory.services.values()
+    only_checks = {check for service in services if len(service.checks) == 1 for check in service.checks}
+    other_checks = {check for service in services if len(service.checks) > 1 for check in service.checks}
+    names = [name for name in route.scope["endpoint"] if name not in only_checks]
+    if _has_tables(cfa):
+        return names
+    if "*" in names:
+        return sorted(other_checks)
+    return [name for name in names if name in other_checks]
 
 
 def _subjects_of(route: Route) -> list[str]:
@@ -114,10 +139,14 @@ def unreachable_destinations(tree: Node, cfa: CfaConfig) -> Iterator[str]:
         )
     for name in unreachable:
         if destinations[name].team not in idle_teams:
-            yield (
-                f"{tree.file}: no outage can page the destination {name}; "
-                "name it in a route that fits a service, in an escalation or as a fallback"
-            )
+            yield f"{tree.file}: no outage can page the destination {name}; {_remedy(name, cfa)}"
+
+
+def _remedy(destination: str, cfa: CfaConfig) -> str:
+    routes_by_endpoint = (route for route in cfa.routes if destination in route.to and route.scope.get("endpoint"))
+    if any(not _endpoints_that_can_fail_alone(route, cfa) for route in routes_by_endpoint):
+        return "a route's endpoint must name one of a service's several checks, so correct the name or route by service"
+    return "name it in a route that fits a service, in an escalation or as a fallback"
 
 
 def delivery_digest(destination: Destination) -> str:

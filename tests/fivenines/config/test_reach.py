@@ -50,6 +50,25 @@ def test_a_destination_is_reached_by_the_rules_of_the_alarm_engine(cfa, warns):
     assert all("the destination b;" in warning for warning in warnings)
 
 
+@pytest.mark.parametrize(
+    ("paths", "endpoints", "warns"),
+    [
+        (["cart", "pay"], ["shop-pay"], False),
+        (["cart", "pay"], ["gone", "shop-pay"], False),
+        (["cart", "pay"], ["*"], False),
+        (["cart", "pay"], ["gone"], True),
+        (["pay"], ["shop-pay"], True),
+        (["pay"], ["*"], True),
+    ],
+)
+def test_a_route_by_endpoint_needs_one_of_several_checks(paths, endpoints, warns):
+    services = {"shop": [f"https://shop.example/{path}" for path in paths]}
+    routes = [TO_A, {"to": ["b"], "scope": {"endpoint": endpoints}}]
+    warnings = warnings_of(services=services, cfa={"destinations": [hook("a"), hook("b")], "routes": routes})
+    assert len(warnings) == warns
+    assert all("the destination b; a route's endpoint must" in warning for warning in warnings)
+
+
 def test_only_the_team_that_owns_a_service_escalates():
     teams = {"web": team("web", "ops"), "ops": team("ops", "boss"), "boss": team("boss")}
     (warning,) = warnings_of(teams=teams, defaults={"team": "web"})
