@@ -16,7 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validat
 from cfa.config.hours import Hours
 from fivenines_core.model.input_kinds import ListOf, Names, Recipients, Words
 from fivenines_core.model.listening import is_loopback
-from fivenines_core.model.name_lists import without_display_names
+from fivenines_core.model.name_lists import with_bare_addresses
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
@@ -155,8 +155,8 @@ class SmtpConfig(Frozen):
 
     @field_validator("sender")
     @classmethod
-    def _remove_display_name(cls, sender: str) -> str:
-        return without_display_names(sender)
+    def _keep_bare_address(cls, sender: str) -> str:
+        return with_bare_addresses(sender)
 
     @field_validator("recipients")
     @classmethod

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator
 
-from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling, refuse_time_zone
+from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling, refuse_zone_and_cron
 from fivenines_core.model.input_kinds import Calendar
 
 _HOUR = 60
@@ -81,7 +81,7 @@ def _spans_of_week(hours: str) -> list[_Span]:
 
 def _groups(hours: str) -> list[_Group]:
     """Pair each run of days with its times, which either all follow their days or all precede them."""
-    refuse_time_zone(hours)
+    refuse_zone_and_cron(hours)
     if named := re.search(r"(?i)\b[a-z]+[ _-]hours\b", hours):
         raise ValueError(f"'{named[0]}' differ from team to team, so leave these words out and name the days and times")
     text = re.sub(r"\b(24[/x]7|always|all day)\b", "0-24", plain_spelling(hours))

@@ -8,7 +8,7 @@ from fivenines_core.model.clock_times import (
     parse_time_of_day,
     parse_weekday,
     plain_spelling,
-    refuse_time_zone,
+    refuse_zone_and_cron,
     time_of_day_doubt,
 )
 
@@ -50,7 +50,7 @@ def schedule_doubt(text: str) -> str | None:
 
 
 def _parse(text: str) -> Every:
-    refuse_time_zone(text)
+    refuse_zone_and_cron(text)
     words = re.sub(r",|\b(at|on|every)\b", " ", plain_spelling(text)).split()
     time = _DEFAULT_TIME
     if len(words) > 1 and words[-1][0].isdigit() and not _DAY_OF_MONTH.fullmatch(words[-1]):

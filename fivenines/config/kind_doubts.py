@@ -22,14 +22,27 @@ MINUTES_OF_A_DAY = 1440
 MAX_DAYS_OF_A_MONTH = 31
 MIN_INTERVAL_MS = 100
 _BARE_NUMBER = re.compile(r"[0-9]{1,9}(\.[0-9]+)?")
+_LIKE_A_SEPARATOR = re.compile(r"[ |\N{IDEOGRAPHIC COMMA}\N{FULLWIDTH COMMA}\N{FULLWIDTH SEMICOLON}]")
+_PIECE_OF_A_LIST = re.compile(
+    r"""
+      [\[(]?(['"]).*\1[\])]?  # a name in quotes
+    | [\[(][^\])]*            # the first name, with a bracket that it does not close
+    | [^\[(]*[\])]            # the last name, with a bracket that it did not open
+    | \[[^:]*\]               # the only name, unless it is an IPv6 address
+    """,
+    re.VERBOSE,
+)
 
 
 def kind_doubts(leaf: Node, setting: SchemaShape) -> Iterator[str]:
     """Yield the warnings about a single value."""
     if leaf.is_null:
         return
-    if ListOf.NAMES in setting.marks and leaf.plain:
-        yield from _name_doubts(leaf.text(), setting)
+    if ListOf.NAMES in setting.marks:
+        if doubt := _list_syntax_doubt(leaf.text(), setting):
+            yield doubt
+        elif leaf.plain:
+            yield from _name_doubts(leaf.text(), setting)
     if setting.marks & set(Duration) and (doubt := thousands_doubt(leaf.text())):
         yield doubt
     for mark in setting.marks & _DOUBTS.keys():
@@ -38,11 +51,25 @@ def kind_doubts(leaf: Node, setting: SchemaShape) -> Iterator[str]:
                 yield doubt
 
 
+def _list_syntax_doubt(text: str, setting: SchemaShape) -> str | None:
+    """Return a warning if a text holds a list in the syntax of JSON or the like, as a variable often does."""
+    is_entry_of_a_list = "array" not in setting.types
+    if is_entry_of_a_list:
+        return None
+    names = split_names(text)
+    if not any(map(_PIECE_OF_A_LIST.fullmatch, names)):
+        return None
+    return (
+        f"within a text, brackets and quotes are part of the names, so this is read as {' and '.join(names)}; "
+        "write only the names, with commas between them"
+    )
+
+
 def _name_doubts(text: str, setting: SchemaShape) -> Iterator[str]:
     # Unlike other names, those of locations have always been split within the entries of a list too.
     is_split = "array" in setting.types or setting.setting == "from"
     if is_split:
-        doubtful = [name for name in split_names(text) if re.search(r"[ |]", name) and "/" not in name]
+        doubtful = [name for name in split_names(text) if _LIKE_A_SEPARATOR.search(name) and "/" not in name]
     else:
         doubtful = [text] if len(split_names(text)) > 1 else []
     for name in doubtful:

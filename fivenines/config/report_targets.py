@@ -4,7 +4,7 @@ import re
 from typing import Any
 
 from fivenines_core.io.yaml_values import expand_home
-from fivenines_core.model.name_lists import split_names, without_display_names
+from fivenines_core.model.name_lists import split_names, with_bare_addresses
 
 _BLANKS_AFTER_FIRST_ADDRESS = re.compile(r"^([^\s/@]+@[^\s/]+) +")
 
@@ -12,7 +12,7 @@ _BLANKS_AFTER_FIRST_ADDRESS = re.compile(r"^([^\s/@]+@[^\s/]+) +")
 def split_targets(text: str) -> list[str]:
     """Return the targets in a text. Its mail addresses stay together, so that they get one mail."""
     pieces = []
-    for piece in split_names(without_display_names(text)):
+    for piece in split_names(with_bare_addresses(text)):
         pieces += _BLANKS_AFTER_FIRST_ADDRESS.sub(r"\1\n", piece).splitlines()
     # A folder's name may have a comma, so a comma alone does not make a list.
     is_list = any(map(_is_mail, pieces)) or any(map(is_unmistakable, pieces[1:]))

@@ -15,6 +15,8 @@ _DAY_GROUPS = {
 _TIME = re.compile(r"(?P<hour>\d\d?)(?:[:.h]?(?P<minute>[0-5]\d)(?::00)?)?h?(?P<half>[ap]m)?")
 _SMALL_HOUR = re.compile(r"(?:^|\s)([1-6](?:[:.][0-5]\d)?)$")
 _TIME_ZONE = re.compile(r"(?i)\b(utc|gmt|[cew]et|[ecmp]t|[a-z]e?[sd]t|(africa|america|asia|australia|europe)/\w+)\b")
+_CRON_WILDCARD = re.compile(r"(?<!\S)\*(/\d+)?(?!\S)")
+_END_OF_DAY = re.compile(r"24([:.h]?00){1,2}h?")
 
 
 def plain_spelling(text: str) -> str:
@@ -25,18 +27,23 @@ def plain_spelling(text: str) -> str:
     text = re.sub(r"(?<=[a-z])\s*/\s*(?=[a-z])", " ", text)  # Mon/Wed/Fri
     text = re.sub(r"\bevery day\b", "daily", text)
     text = re.sub(r"(?<=\d)\s*([ap])\.?m\b\.?", r"\1m", text)
-    return re.sub(r"\s*(?:[-\u2010-\u2015]|\b(?:to|through|thru|until|till)\b)\s*", "-", text)
+    return re.sub(r"\s*(?:[-\u2010-\u2015]|\.\.|\b(?:to|through|thru|until|till)\b)\s*", "-", text)
 
 
-def refuse_time_zone(text: str) -> None:
-    """Raise ``ValueError`` if the days and times of a setting name a time zone."""
+def refuse_zone_and_cron(text: str) -> None:
+    """Raise ``ValueError`` if the days and times of a setting name a time zone, or are a cron expression."""
     if zone := _TIME_ZONE.search(text):
         raise ValueError(f"the time zone {zone[0]} belongs in the setting time_zone")
+    if _CRON_WILDCARD.search(text):
+        raise ValueError("this setting takes no cron expression")
 
 
 def parse_time_of_day(text: str) -> dt.time:
     """Parse a time such as ``9``, ``09:30``, ``0930`` or ``5 p.m.``. Raises ``ValueError``."""
-    match = _TIME.fullmatch(plain_spelling(text))
+    spelling = plain_spelling(text)
+    if _END_OF_DAY.fullmatch(spelling):
+        raise ValueError(f"the last time of a day is 23:59, so write '{text}' as 00:00 of the next day")
+    match = _TIME.fullmatch(spelling)
     if match is None or int(match["hour"]) > (12 if match["half"] else 23):
         raise ValueError(f"'{text}' is not a time of day such as 09:30 or 5pm")
     hour = int(match["hour"])

@@ -1,12 +1,25 @@
 """Split a list that was typed as one text, in a setting or on the command line (pure)."""
 
 import re
+from urllib.parse import unquote
 
 _SEPARATOR = re.compile(r"[,;\n]")
 _AND = re.compile(r" (and|&) ")
 _DIRECTORY_NAME = re.compile(r"\w+=[^,]+(, ?\w+=[^,]+)+")
 _QUOTED_NAME = re.compile(r'"[^"<>]*"\s*(?=<)')
 _NAMED_ADDRESS = re.compile(r"(?:^|(?<=[,;\s]))[^<>@/,;\n]{0,200}<([^<>\s]+@[^<>\s]+)>")
+_MAILTO_LINK = re.compile(r"(?i)\bmailto:(?://)?([^\s,;<>]*)")
+_MESSAGE_FIELD = re.compile(r"(?i)[?&](subject|body)=[^&]*")
+_ADDRESS_WITH_ITS_LINK = re.compile(r"(?<![^\s,;<])([^\s,;<>@]+@[^\s,;<>@]+) ?<\1>")
+"""Outlook writes a linked address twice in plain text."""
+_ENCLOSED_ADDRESS = re.compile(
+    r"""
+    (?<![^\s,;]) [\[(]? (?P<quote>['"]?)
+    (?P<address> [^\s,;@"()\[\]/]+ @ [\w.-]+ )
+    (?P=quote) [\])]? (?![^\s,;])
+    """,
+    re.VERBOSE,
+)
 
 
 def split_names(text: str) -> list[str]:
@@ -31,12 +44,21 @@ def split_words(text: str) -> list[str]:
 
 def split_recipients(text: str) -> list[str]:
     """Return the bare addresses in a text such as ``Ops <ops@example.org>; mailto:ann@example.org``."""
-    return [word.removeprefix("mailto:").rstrip(".") for word in split_words(without_display_names(text))]
+    return [word.rstrip(".") for word in split_words(with_bare_addresses(text))]
 
 
-def without_display_names(text: str) -> str:
-    """Replace each ``Ops <ops@example.org>`` by its address."""
-    return _NAMED_ADDRESS.sub(r"\1", _QUOTED_NAME.sub("", text))
+def with_bare_addresses(text: str) -> str:
+    """Remove what surrounds each mail address: a name as in ``Ops <ops@example.org>``, a link, quotes or brackets."""
+    text = _MAILTO_LINK.sub(_address_of_link, text)
+    text = _ADDRESS_WITH_ITS_LINK.sub(r"\1", text)
+    text = _QUOTED_NAME.sub("", text)
+    text = _NAMED_ADDRESS.sub(r"\1", text)
+    return _ENCLOSED_ADDRESS.sub(r"\g<address>", text)
+
+
+def _address_of_link(link: re.Match[str]) -> str:
+    # A field such as cc stays, so that the address is refused. Otherwise its recipient would be dropped unnoticed.
+    return unquote(_MESSAGE_FIELD.sub("", link[1]))
 
 
 def unknown_name_remedy(name: str) -> str | None:

@@ -21,6 +21,8 @@ from fivenines_core.model.name_lists import split_names, split_recipients
 
 _TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
 _HALF_DAY = timedelta(hours=12)
+_HOUR_OF_EITHER_HALF = re.compile(r"([7-9]|1[0-2])[:.][0-5]\d")
+"""A time that is taken for the morning or noon without doubt, unless a start suggests the other half of the day."""
 _START_OF_PART = re.compile(r"[\w.-]*/")
 _NEGATIVE_OFFSET = re.compile(r"(?i)\S[ t]+[\d:.]+(?: ?[ap]m)? ?([-/]\d[\d:]*)(?: [a-z/_]+)?\s*$")
 
@@ -97,6 +99,10 @@ class Time(_Typed):
         is_next_such_hour = start < end < start + _HALF_DAY
         if not is_next_such_hour:
             self._warn_of_small_hour()
+        clock = self.text.strip()
+        if _HOUR_OF_EITHER_HALF.fullmatch(clock) and end > start + _HALF_DAY:
+            hours = (end.timestamp() - start.timestamp()) / 3600
+            warn(self.flag, f"{clock} is read as {hours:.3g} hours after the start; write {clock}am or {clock}pm")
         return end
 
     def _parse(self, now: datetime, after: datetime | None) -> datetime:

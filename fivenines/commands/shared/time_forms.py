@@ -10,6 +10,7 @@ from fivenines_core.model.clock_times import parse_time_of_day, parse_weekday
 
 _DAYS_FROM_TODAY = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _UNIX_TIME = re.compile(r"[1-9]\d{9}(\.\d+)?")
+_UNIX_MILLISECONDS = re.compile(r"[1-9]\d{12}")
 _DAY = r"(?P<day>\d{4}[-/]\d\d?[-/]\d\d?|\d{8}|(?!noon|midnight|[ap]m\b)[a-z]{2,}\.?)"
 _DAY_FIRST = re.compile(rf"{_DAY}(?:,? (?P<clock>.+))?")
 _DAY_LAST = re.compile(rf"(?P<clock>.+?),? {_DAY}")
@@ -52,6 +53,8 @@ def _unix_time(text: str, now: float) -> float | None:
         return now - parse_duration(match[1])
     if match := re.fullmatch(r"(?i)in (.+)", text):
         return now + parse_duration(match[1])
+    if _UNIX_MILLISECONDS.fullmatch(text):
+        raise ValueError("a Unix time is given in seconds, so leave out the three digits of the milliseconds")
     return float(text) if _UNIX_TIME.fullmatch(text) else None
 
 

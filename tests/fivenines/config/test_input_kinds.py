@@ -117,6 +117,32 @@ def test_recipients_may_be_pasted_from_a_mail_program(model, name):
     assert reader(model, name)(pasted) == tuple(f"{user}@x.org" for user in "abcde")
 
 
+@pytest.mark.parametrize(("model", "name"), settings_of(ListOf.RECIPIENTS))
+@pytest.mark.parametrize(
+    "pasted",
+    [
+        "mailto:a@x.org?subject=Alert&body=Hi, b@x.org",
+        "MAILTO://a%40x.org,mailto:b@x.org",
+        "a@x.org<mailto:a@x.org>; Bo <b@x.org<mailto:b@x.org>>",
+        "'a@x.org'; 'b@x.org'",
+        '["a@x.org", "b@x.org"]',
+        "(a@x.org, b@x.org)",
+    ],
+)
+def test_recipients_may_be_links_or_in_quotes(model, name, pasted):
+    assert reader(model, name)(pasted) == ("a@x.org", "b@x.org")
+
+
+@pytest.mark.parametrize("address", ["'t.hooft@x.org", "o'neil@x.org", "a%b@x.org", "a@[192.0.2.1]"])
+def test_an_unusual_address_stays_whole(address):
+    config = parse(json.dumps({"notify": {"mail": {"to": address, "from": "a@x.org"}}}), "my.yaml")
+    assert config.cfa.mail_server.recipients == (address,)
+
+
+def test_the_further_recipient_of_a_link_is_not_dropped():
+    assert "is not a mail address" in problem("notify: {mail: 'mailto:a@x.org?subject=Hi&cc=b%40x.org'}")
+
+
 @pytest.mark.parametrize(("model", "name"), settings_of(Duration.TIMEOUT, Duration.SECONDS, Duration.MINUTES))
 def test_a_duration_has_many_spellings(model, name):
     """The key of a retention names its unit, so the next test covers it."""
@@ -151,7 +177,7 @@ def test_a_key_with_a_unit_has_the_same_spellings():
         (Calendar.TIME_ZONE, ["est", "Etc/GMT+2"], ["UTC", "CET"]),
         (Target.BACKUPS, ["/a, /b", "me@nas:/backups"], ["backups", "/my backups", "s3://b/x"]),
         (Target.REPORTS, ["platform", "a@x.org, ./r, platform", "./r a@x.org"], ["./platform", "a@x.org, ./r"]),
-        (ListOf.NAMES, ["on-call admins, ops"], ["on-call", "api/GET orders"]),
+        (ListOf.NAMES, ["on-call admins, ops"], ["(store)", "[::1]", "on-call", "api/GET orders"]),
     ],
 )
 def test_all_settings_of_a_kind_have_the_same_doubts(kind, doubtful, clear):
@@ -202,6 +228,7 @@ def test_a_reports_recipients_may_share_a_text(written, receivers):
         "Mon to Fri from 9 a.m. - 5 p.m.",
         "weekdays 9am-5",
         "Mon/Tue/Wed-Fri 9-17",
+        "Mon..Fri 09:00..17:00",
     ],
 )
 def test_office_hours_have_many_spellings(hours):
@@ -269,6 +296,34 @@ def test_a_sender_may_have_a_name_like_a_recipient():
 def test_groups_that_are_joined_by_a_bar_get_a_warning():
     login = "console: {login: {user_header: U, groups_header: G, trusted_proxies: 10.0.0.1, operators: sre|admins}}"
     assert "'sre|admins' is read as one name" in warnings(SHOP + login)
+
+
+@pytest.mark.parametrize(
+    ("text", "doubt"),
+    [
+        ('["sre", "admins"]', 'read as ["sre" and "admins"];'),
+        ('"sre","admins"', 'read as "sre" and "admins";'),
+        ("(sre, admins)", "read as (sre and admins);"),
+        ("[sre]", "read as [sre];"),
+        ("sre\N{IDEOGRAPHIC COMMA}admins", "is read as one name"),
+    ],
+)
+def test_a_variable_with_a_list_in_another_syntax_gets_a_warning(text, doubt, monkeypatch):
+    monkeypatch.setenv("OPERATORS", text)
+    login = "console:\n  login:\n    user_header: U\n    trusted_proxies: 10.0.0.1\n    operators: ${OPERATORS}\n"
+    assert doubt in warnings(SHOP + login)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "cfa: {routes: [{to: log, ticket_hours: '* 9-17 * * 1-5'}]}",
+        "cfa: {fire_drill: {at: '0 10 * * 2'}}",
+        "report: {to: ./reports, every: '0 8 * * 1'}",
+    ],
+)
+def test_a_cron_expression_is_refused_as_such(settings):
+    assert "takes no cron expression" in problem(SHOP + settings)
 
 
 def test_a_start_can_name_a_console_url_that_would_break_the_links():

@@ -198,6 +198,8 @@ def test_times(text, meant, doubt, capsys):
         ("05.01", "needs a colon"),
         ("15", "needs a unit"),
         ("1M ago", "1M"),
+        ("1799154000000", "milliseconds"),
+        ("24:00", "00:00 of the next day"),
         ("10pm ET", "ET is no known abbreviation"),
         ("next wednesday 22:00", "different days by 'next'"),
     ],
@@ -244,6 +246,25 @@ def test_a_small_hour_without_am_or_a_zero_gets_a_warning(text, warns, capsys):
 def test_a_small_hour_as_an_end_gets_a_warning_only_if_the_afternoon_comes_first(start_hour, warns, capsys):
     assert Time("--end", "4:00").read_as_end(MONDAY, MONDAY.replace(hour=start_hour)).hour == 4
     assert ("write 04:00 or 16:00" in capsys.readouterr().err) == warns
+
+
+@pytest.mark.parametrize(
+    ("text", "hours"),
+    [
+        ("11:30", "13.5"),
+        ("12:30", "14.5"),
+        ("10:00", ""),
+        ("7:30", ""),
+        ("11:30am", ""),
+        ("13:00", ""),
+        ("tue 11:30", ""),
+    ],
+)
+def test_an_end_that_may_be_meant_twelve_hours_earlier_gets_a_warning(text, hours, capsys):
+    Time("--end", text).read_as_end(MONDAY, MONDAY.replace(hour=22, minute=0))
+    said = capsys.readouterr().err
+    assert bool(said) == bool(hours)
+    assert not hours or f"{hours} hours after the start; write {text}am or {text}pm" in said
 
 
 @pytest.mark.parametrize(("text", "meant", "warns"), [("0.5", 0.5, True), ("0,5 %", 0.005, False)])
