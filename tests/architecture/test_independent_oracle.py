@@ -16,7 +16,7 @@ def imports(path: Path) -> set[str]:
 
 def test_the_oracle_imports_nothing_of_fivenines() -> None:
     """Directly or through another module, it uses only the standard library."""
-    waiting, seen = {"tests.worlds.oracle", "tests.worlds.traffic.oracle"}, set()
+    waiting, seen = {"tests.worlds.rules.oracle", "tests.worlds.traffic.oracle"}, set()
     while waiting:
         seen.add(name := waiting.pop())
         if name.startswith("tests.worlds."):

@@ -6,11 +6,11 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.worlds.allowances import Allowance
 from tests.worlds.ci_seeds import CI_SHARDS, CI_TRAFFIC_SEEDS
 from tests.worlds.coverage import RULES, cheapest_cover, choose_shards, situations, worlds_by_rule
-from tests.worlds.oracle import Verdict, examine
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.oracle import Verdict, examine
 from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
 from tests.worlds.search import PROMISES, TRAFFIC, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
 from tests.worlds.sharpness import measure

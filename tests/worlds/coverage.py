@@ -3,8 +3,8 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping
 
-from tests.worlds.oracle import Verdict
 from tests.worlds.record import Record
+from tests.worlds.rules.oracle import Verdict
 from tests.worlds.world import UNOWNED
 
 RULES = (

@@ -6,7 +6,7 @@ from pathlib import Path
 import msgspec
 import yaml
 
-from tests.worlds.truth import Violation
+from tests.worlds.rules.truth import Violation
 from tests.worlds.world import World
 
 FOLDER = Path(__file__).with_name("saved")

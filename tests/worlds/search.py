@@ -7,17 +7,17 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from typing import NamedTuple
 
-from tests.worlds.generate import generate
-from tests.worlds.healthy_twins import changed_downtime, flapping_world
-from tests.worlds.oracle import judge
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
+from tests.worlds.plots.generate import generate
+from tests.worlds.plots.teams import world_of_teams
+from tests.worlds.rules.oracle import judge
+from tests.worlds.rules.truth import Violation
 from tests.worlds.stories import Judge, shrink, tell
-from tests.worlds.teams import world_of_teams
 from tests.worlds.traffic.generate import world_with_traffic
 from tests.worlds.traffic.oracle import judge_traffic
 from tests.worlds.traffic.twins import differences_by_source
-from tests.worlds.truth import Violation
-from tests.worlds.twins import differences, reloaded_world
+from tests.worlds.twins.healthy_checks import changed_downtime, flapping_world
+from tests.worlds.twins.reloads import differences, reloaded_world
 from tests.worlds.world import World
 
 

@@ -9,10 +9,10 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from tests.worlds.messages import Message, read_messages
-from tests.worlds.oracle import judge
 from tests.worlds.record import Record, Request
-from tests.worlds.statements import BACK_AFTER, COST, FROM_TO, SINCE, seconds_in
+from tests.worlds.rules.messages import Message, read_messages
+from tests.worlds.rules.oracle import judge
+from tests.worlds.rules.statements import BACK_AFTER, COST, FROM_TO, SINCE, seconds_in
 from tests.worlds.world import ABSENCES, OUTAGES, Service
 
 DELAY_SECONDS = 60.0

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from tests.worlds.hours import local_time
-from tests.worlds.messages import read_messages
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
 from tests.worlds.record import Hit, Record
-from tests.worlds.truth import Violation
+from tests.worlds.rules.hours import local_time
+from tests.worlds.rules.messages import read_messages
+from tests.worlds.rules.truth import Violation
 from tests.worlds.world import Service, World
 
 MAX_MESSAGES = 14

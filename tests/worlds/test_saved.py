@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
 from tests.worlds.saving import load, saved_names, what_breaks
 from tests.worlds.search import TRIALS
 from tests.worlds.stories import tell

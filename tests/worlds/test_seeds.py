@@ -10,9 +10,9 @@ import pytest
 
 from tests.worlds.ci_seeds import CI_SHARDS
 from tests.worlds.coverage import RULES, worlds_by_rule
-from tests.worlds.generate import generate
-from tests.worlds.oracle import examine
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
+from tests.worlds.plots.generate import generate
+from tests.worlds.rules.oracle import examine
 from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
 
 SHARD_SIZE = 50
@@ -77,7 +77,7 @@ def test_further_healthy_checks_change_no_downtime():
 
 @pytest.mark.slow
 def test_a_seed_sends_the_same_messages_in_every_process():
-    code = "from tests.worlds.generate import generate\nfrom tests.worlds.play import play\n"
+    code = "from tests.worlds.plots.generate import generate\nfrom tests.worlds.playing.play import play\n"
     code += "print([play(generate(seed)).requests for seed in range(3)])"
     root, environment = Path(__file__).parents[2], os.environ | {"PYTHONHASHSEED": "1"}
     other = subprocess.check_output([sys.executable, "-c", code], cwd=root, env=environment, text=True)

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.worlds.allowances import Allowance
 from tests.worlds.ci_seeds import CI_SHARDS
-from tests.worlds.generate import generate
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
+from tests.worlds.plots.generate import generate
+from tests.worlds.rules.allowances import Allowance
 from tests.worlds.sharpness import measure
 from tests.worlds.world import Destination, Event, Service, World
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
-from tests.worlds.allowances import Allowance
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.truth import HOLD, Belief, Violation
 from tests.worlds.traffic.model import PARTS
 from tests.worlds.traffic.truth import Failure, TrafficTruth
-from tests.worlds.truth import HOLD, Belief, Violation
 from tests.worlds.world import Destination
 
 EXPECTED_FAILURES = 10

@@ -12,8 +12,8 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.totals import Totals, sum_rows
-from tests.worlds.probing import Collector
-from tests.worlds.processes import Process
+from tests.worlds.playing.probing import Collector
+from tests.worlds.playing.processes import Process
 
 
 class ScraperProcess(Process):

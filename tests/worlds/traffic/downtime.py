@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
-from tests.worlds.allowances import Allowance
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS
 from tests.worlds.traffic.truth import ALLOWED_SHARE, Failure, Span, TrafficTruth
-from tests.worlds.truth import Violation
 from tests.worlds.world import Service
 
 TOLERANCE = 0.2

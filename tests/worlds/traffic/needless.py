@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-from tests.worlds.allowances import Allowance
-from tests.worlds.messages import Message
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.messages import Message
+from tests.worlds.rules.truth import SLACK, STAYS_DOWN, Violation
 from tests.worlds.traffic.all_clears import recovery_deadline
 from tests.worlds.traffic.truth import OUTLASTS_AFTER, Failure, TrafficTruth
-from tests.worlds.truth import SLACK, STAYS_DOWN, Violation
 from tests.worlds.world import MUTES, Destination
 
 

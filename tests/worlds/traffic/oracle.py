@@ -2,15 +2,15 @@
 
 from collections.abc import Iterator
 
-from tests.worlds.oracle import Verdict
 from tests.worlds.record import Record
+from tests.worlds.rules.oracle import Verdict
+from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.all_clears import wrong_all_clears
 from tests.worlds.traffic.downtime import wrong_downtime
 from tests.worlds.traffic.needless import needless_messages
 from tests.worlds.traffic.owed import foreign_acknowledgements, missing_messages
 from tests.worlds.traffic.true_words import untrue_words
 from tests.worlds.traffic.truth import TrafficTruth
-from tests.worlds.truth import Violation
 from tests.worlds.world import Destination
 
 TRAFFIC_RULES = (

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
-from tests.worlds.allowances import Allowance
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.truth import PAGE_AGAIN, STAYS_DOWN, Violation
 from tests.worlds.traffic.all_clears import recovery_deadline
 from tests.worlds.traffic.truth import OUTLASTS_AFTER, TICKET_WAIT, Failure, TrafficTruth
-from tests.worlds.truth import PAGE_AGAIN, STAYS_DOWN, Violation
 from tests.worlds.world import Destination
 
 CLEARLY = 1.2

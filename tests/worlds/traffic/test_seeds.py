@@ -4,7 +4,7 @@ import pytest
 
 from tests.worlds.ci_seeds import CI_TRAFFIC_SEEDS
 from tests.worlds.coverage import worlds_by_rule
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
 from tests.worlds.search import TRAFFIC, TRAFFIC_TWINS, search, story
 from tests.worlds.traffic.generate import PLOTS
 from tests.worlds.traffic.oracle import TRAFFIC_RULES, examine_traffic

@@ -3,13 +3,13 @@
 import re
 from collections.abc import Iterator
 
-from tests.worlds.allowances import Allowance
-from tests.worlds.messages import Message
-from tests.worlds.statements import Cost, Lasted, Recovered, Since, statements_in
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.messages import Message
+from tests.worlds.rules.statements import Cost, Lasted, Recovered, Since, statements_in
+from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.downtime import TOLERANCE
 from tests.worlds.traffic.model import SERVERS, zone_of
 from tests.worlds.traffic.truth import TICK, Failure, TrafficTruth
-from tests.worlds.truth import Violation
 
 FAINT_SHARE = 0.01
 UNLUCKY_FAILURES = 7

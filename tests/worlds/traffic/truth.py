@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from math import inf
 from typing import NamedTuple
 
-from tests.worlds.allowances import Allowance
-from tests.worlds.messages import Message
 from tests.worlds.record import Act, Record
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.messages import Message
+from tests.worlds.rules.truth import ENGINE_ABSENCES, SLACK, Truth
 from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS, SMALL_CLIENT
-from tests.worlds.truth import ENGINE_ABSENCES, SLACK, Truth
 from tests.worlds.world import CLOCK_STEPS, MUTES, Destination, Event, Service
 
 # The manual's figures.

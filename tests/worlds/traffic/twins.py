@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from tests.worlds.allowances import Allowance
-from tests.worlds.messages import read_messages
-from tests.worlds.play import play
+from tests.worlds.playing.play import play
 from tests.worlds.record import Record
+from tests.worlds.rules.allowances import Allowance
+from tests.worlds.rules.messages import read_messages
+from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.model import CLIENTS, SERVERS
-from tests.worlds.truth import Violation
 from tests.worlds.world import Service, World
 
 TOLERANCE = 0.03

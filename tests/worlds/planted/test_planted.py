@@ -1,0 +1,28 @@
+"""The saved worlds find faults that are planted in triage, delivery, votes, retries, reloads, jobs and downtime."""
+
+import pytest
+
+from tests.worlds.planted import covering, delivery, downtime, evidence, follow_ups, traffic, words
+from tests.worlds.planted.fault import Fault, planted
+from tests.worlds.playing.play import play
+from tests.worlds.saving import load
+from tests.worlds.search import TRIALS
+
+ALL_FAULTS = delivery.FAULTS | evidence.FAULTS | downtime.FAULTS | follow_ups.FAULTS
+ALL_FAULTS |= covering.FAULTS | words.FAULTS | traffic.FAULTS
+
+
+@pytest.mark.proof(part="sharpness", ci=True)
+@pytest.mark.parametrize("name", ALL_FAULTS)
+def test_a_planted_fault_is_found(name):
+    """``test_saved.py`` shows that the same world passes without the fault."""
+    saved = load(name)
+    with planted(ALL_FAULTS[name]):
+        violations = TRIALS[saved.trial].judge(play(saved.world))
+    # A fault that only raises an exception would say nothing about the rules.
+    assert {each.rule for each in violations} - {"no_exception", *saved.breaks}
+
+
+def test_a_fault_whose_text_is_gone_is_refused():
+    with pytest.raises(LookupError, match="update the fault"), planted(Fault("textwrap:dedent", "no such text", "")):
+        pass

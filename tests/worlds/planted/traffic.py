@@ -1,0 +1,31 @@
+"""Faults to plant in the detection of failing traffic, and in its downtime."""
+
+from tests.worlds.planted.fault import Fault
+
+FAULTS = {
+    "traffic_ignores_page_after": Fault(
+        "cfa.detectors.traffic.service:ServiceTraffic.tick",
+        "service.page_after_seconds",
+        "None",
+    ),
+    "traffic_of_a_lone_client_pages": Fault(
+        "cfa.detectors.traffic.places:Places.lone_client",
+        "LONE_CLIENT_SHARE",
+        "0.0",
+    ),
+    "traffic_is_diluted_by_probes": Fault(
+        "cfa.detectors.traffic.own_probes:OwnProbes.take_off",
+        "min(good, probes.good)",
+        "0",
+    ),
+    "traffic_never_gets_worse": Fault(
+        "cfa.detectors.checks.traffic_worsening:TrafficWorsening._follow",
+        'failure.severity == "page"',
+        "False",
+    ),
+    "traffic_outlasts_its_cause_at_once": Fault(
+        "cfa.incidents.needs:Needs._has_outlasted",
+        "TRAFFIC_RECONNECT_SECONDS",
+        "0.0",
+    ),
+}

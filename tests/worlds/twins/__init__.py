@@ -1,0 +1,1 @@
+"""Play a world twice, with a difference that must not matter."""
