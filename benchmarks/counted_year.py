@@ -15,11 +15,11 @@ import numpy as np
 
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
-from cfa.detectors.counters.evidence import BulkSequentialTest, log_threshold
-from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
+from cfa.statistics.count_evidence import BulkSequentialTest, log_threshold
+from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 

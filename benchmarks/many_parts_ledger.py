@@ -11,9 +11,9 @@ from pathlib import Path
 
 import numpy as np
 
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.state.database import Commit, StateStore
 from cfa.statistics.spans import Stretch
+from cfa.uptime.record import RecordedOutage
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry

@@ -15,7 +15,8 @@ import numpy as np
 from benchmarks.bulk_frames import BOOT, HOST, OPERATIONS, ZONE, table
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
-from cfa.detectors.counters.policy import SEGMENTS, TICK_SECONDS
+from cfa.detectors.counters.policy import SEGMENTS
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.queries import encode_series_page

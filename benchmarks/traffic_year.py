@@ -9,9 +9,10 @@ from dataclasses import replace
 
 from benchmarks.counted_year import BEGIN, SERIES, Stack, counted_entry
 from cfa.config import CfaConfig
-from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.part import ADD_UP_SECONDS
+from cfa.engine import handover
 from cfa.engine.evaluator import Evaluator
+from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.observation import OperationClass
 
@@ -29,8 +30,8 @@ class Service(Stack):
         evaluator = Evaluator(CfaConfig.model_validate({"inventory": Inventory({"api": service})}))
         detector = evaluator.require_traffic()
         at = BEGIN + tick * TICK_SECONDS
-        detector.ingest(counted_entry(ROUTES, at - 1, 1, {}), at - 1)
-        detector.evaluate(at)
+        handover.ingest_traffic(evaluator, counted_entry(ROUTES, at - 1, 1, {}), at - 1)
+        handover.tick_traffic(evaluator, at)
         traffic = detector.state().services["api"]
         for part in traffic.source("servers").parts.values():
             part.test.add_successes(EARLIER_SUCCESSES)
@@ -40,8 +41,10 @@ class Service(Stack):
             ticks, failed = self._next_step(tick, is_calm=not traffic.has_failures)
             tick += ticks
             at = BEGIN + tick * TICK_SECONDS
-            detector.ingest(counted_entry(ROUTES, at - 1, ticks, failed), at - 1)
-            self._record(evaluator.triage.process_events(detector.evaluate(at)) + evaluator.triage.review_all(at))
+            handover.ingest_traffic(evaluator, counted_entry(ROUTES, at - 1, ticks, failed), at - 1)
+            self._record(
+                evaluator.triage.process_events(handover.tick_traffic(evaluator, at)) + evaluator.triage.review_all(at)
+            )
             if traffic.has_failures:
                 # Short failures add up, so the next one must meet the same detector.
                 last_tick = max(last_tick, tick + int(ADD_UP_SECONDS) // TICK_SECONDS)

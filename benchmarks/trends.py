@@ -22,10 +22,10 @@ import msgspec
 import numpy as np
 
 from benchmarks.figures import Result
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.engine import snapshots
 from cfa.incidents.incident import Incident
 from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.uptime.record import RecordedOutage, WatchedTime
 from collector import process
 from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes
@@ -91,7 +91,7 @@ def template(seconds: int) -> tuple[str, RecordedOutage]:
     story.run(seconds, down("zzname"))
     story.run(60)
     (incident,) = story.evaluator.incidents()
-    (outage,) = story.evaluator.checks.recorder.outages["zzname"].values()
+    (outage,) = story.evaluator.recorder.outages["zzname"].values()
     return msgspec.json.encode(incident).decode(), outage
 
 
@@ -114,7 +114,7 @@ def snapshot() -> Snapshot:
     story, start = Story({name: {} for name in NAMES}), END - DAYS * DAY
     story.run(3)
     running = [(at, min(END, at + 30 * DAY - 60)) for at in range(start, END, 30 * DAY)]
-    story.evaluator.checks.recorder.watched = WatchedTime(running, {name: [(start, END)] for name in NAMES})
+    story.evaluator.recorder.watched = WatchedTime(running, {name: [(start, END)] for name in NAMES})
     return Snapshot(cursor=0, received_at=END, judgement=snapshots.dump(story.evaluator), answered=b"")
 
 

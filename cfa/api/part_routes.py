@@ -5,10 +5,10 @@ from aiohttp import web
 
 from cfa.api.parameters import parse_page
 from cfa.engine.engine import Engine
-from cfa.parts.book import PartBook, PartUptime, divided_services
 from cfa.parts.live import LiveParts, Ranking
 from cfa.parts.summary import count_verdicts, overflow_warning, summary_of
 from cfa.services.live import LiveUptime
+from cfa.uptime.part_book import PartBook, PartUptime, divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label

@@ -65,6 +65,9 @@ RETENTION_SECONDS = 180.0
 EPISODE_GAP_SECONDS = 30.0
 """Failures further apart than this belong to different episodes."""
 
+GRACE_SECONDS = 3.0
+"""The time that a result may take from the end of its probe to the alarm engine."""
+
 BACKFILL_SECONDS = 15.0
 """Results that arrive later than this only count towards availability: nobody is paged for the past."""
 
@@ -290,3 +293,6 @@ TRAFFIC_WAIT_SECONDS = 30.0
 """The least time for which a service's real requests must fail before that is reported. A failover is shorter."""
 LONE_CLIENT_SHARE = 0.1
 """A client that fails alone is only a ticket if it makes less than this share of the clients' requests."""
+
+SNAPSHOT_REST_SECONDS = 120.0
+"""The time between two snapshots while nothing happens."""

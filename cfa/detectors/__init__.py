@@ -1,1 +1,5 @@
-"""Detectors that open incidents: from canary probes (``store``), request counts (``counters``) and fixed ``rules``."""
+"""Find out what fails.
+
+``checks`` and ``traffic`` return findings about services, which :mod:`cfa.engine.handover` passes on to the alerts and
+to the uptime record. The other detectors keep their own incidents.
+"""

@@ -1,7 +1,7 @@
 """Move open incidents about checks from the scan to the detector for checks, for snapshots up to version 10 (pure).
 
 The scan (``evaluator.tables``) is the detector that searches for the scope of failed DynamoDB probes. Up to snapshot
-version 10 it handled the checks of services too, which now have their own detector (``evaluator.checks``). A moved
+version 10 it handled the checks of services too, which now have their own alerts (``evaluator.alerts``). A moved
 incident keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
 
 The scan counts failures by *path*: the canary host, the endpoint, the address and the other dimensions of a probe. In
@@ -14,7 +14,10 @@ from dataclasses import replace
 import msgspec
 import numpy as np
 
-from cfa.detectors.checks.alert import NO_ADDRESS, Alert, AlertKind, AlertState, Failure, TargetKey
+from cfa.alerts.alert import Alert, AlertKind, AlertState
+from cfa.alerts.from_votes import update_scope
+from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.target import NO_ADDRESS, TargetKey
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.alert_status import KnownFailure
@@ -38,7 +41,7 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
         if old.incident is not None and is_only_about_checks:
             scan.open.remove(old)
             alerts = _to_alerts(evaluator, old, old.incident, failures)
-            moved_incident = evaluator.checks.adopt(old.incident, alerts)
+            moved_incident = evaluator.alerts.adopt(old.incident, alerts)
             _update_triage(evaluator, moved_incident)
     _take_failures_as_known(evaluator)
     # The scan keeps a score, its evidence, for each scope; ``node`` is a scope's index. Failed checks have raised these
@@ -68,7 +71,7 @@ def _take_failures_as_known(evaluator: EvaluatorState) -> None:
             continue
         alerts = []
         for alert in triaged.alerts:
-            targets = evaluator.checks.monitor(alert.service).results.targets()
+            targets = evaluator.alerts.monitor(alert.service).results.targets()
             down_checks = sorted({key.check for key, target in targets if target.is_down})
             alerts.append(replace(alert, known_failures=tuple(map(KnownFailure, down_checks))))
         triaged.alerts = alerts
@@ -109,7 +112,7 @@ def _to_alerts(
         if key not in alert.targets:
             alert.targets.append(key)
 
-        results = evaluator.checks.monitor(subject.service).results
+        results = evaluator.alerts.monitor(subject.service).results
         results.record_failure(subject, path.host, last_failure_at)
         if alert.kind == "outage" and (target := results.get(key)):
             target.is_down = True
@@ -122,7 +125,7 @@ def _to_alerts(
         if len(alerts) == 1:
             alert.scope = incident.scope
         else:
-            evaluator.checks.monitor(alert.service).votes.update_scope(alert)
+            update_scope(evaluator.alerts.monitor(alert.service).votes, alert)
     return sorted(alerts.values(), key=lambda alert: alert.service)
 
 

@@ -27,7 +27,6 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
-from cfa.detectors.checks.record import MEMORY_SECONDS
 from cfa.detectors.jobs.state import JobState
 from cfa.engine.collector_clock import CollectorClock
 from cfa.engine.counter_pipeline import CounterPipelinePort
@@ -49,6 +48,7 @@ from cfa.incidents.actions import (
 )
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
 from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.feed_time import feed_time
@@ -203,7 +203,7 @@ class Engine:
             is_from_backup=bool(await store.run(store.meta, "restore_unseen")),
         )
         recent_outages = await store.run(store.outages, self._received_at - MEMORY_SECONDS)
-        evaluator.checks.recorder.load(recent_outages)
+        evaluator.recorder.load(recent_outages)
         if self._replay.is_from_backup:
             evaluator.jobs.record_restore()
         if self._merged_feed is not None:
@@ -552,7 +552,7 @@ class Engine:
             received_at=self._received_at,
             snapshot=self._take_snapshot() if snapshot else None,
             actions=self._actions.pop_uncommitted(),
-            outages=self.evaluator.checks.recorder.take_unsaved(),
+            outages=self.evaluator.recorder.take_unsaved(),
         )
         if self._merged_feed is None:
             return commit
@@ -576,7 +576,7 @@ class Engine:
     async def _restore_lost_rows(self) -> None:
         """After the database was repaired, store again what the evaluator knows."""
         self._repairs_seen = self._store.repairs
-        self.evaluator.checks.recorder.record_loss()
+        self.evaluator.recorder.record_loss()
         incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
         jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
         await self.committer.commit(

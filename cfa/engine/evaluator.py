@@ -26,7 +26,7 @@ from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
-from cfa.engine import snapshots
+from cfa.engine import handover, snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
@@ -70,8 +70,7 @@ class Evaluator(EvaluatorState):
         events = run("canaries", partial(self._detect_missing_canaries, is_reporting=_is_sign_of_life(entry)), self.at)
         for detector in self.counter_detectors:
             events += run("counters", detector.evaluate, self.at)
-        if self.traffic:
-            events += run("traffic", self.traffic.evaluate, self.feed_at)
+        events += run("traffic", handover.tick_traffic, self, self.feed_at)
 
         self._ingest(entry)
 
@@ -81,9 +80,9 @@ class Evaluator(EvaluatorState):
             events += run("tables", self.tables.evaluate, self.at)
         # A cut-off says that the central machine had lost its own network, so its canaries' failures are taken back.
         if entry.cut_off:
-            events += run("checks", self.checks.retract, entry.cut_off, self.feed_at)
+            events += run("checks", self.alerts.retract, entry.cut_off, self.feed_at)
         elif is_from_canary:
-            events += run("checks", self.checks.step, entry, self.feed_at)
+            events += run("checks", handover.ingest_checks, self, entry, self.feed_at)
         if is_from_canary:
             events += run("locations", self.fleet.step, entry, self.feed_at)
         events += self.rules.evaluate(self.at)
@@ -99,7 +98,7 @@ class Evaluator(EvaluatorState):
                 run("counters", detector.ingest, entry)
         is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.by_part or entry.targets)
         if self.traffic or (is_of_counters and self.config.inventory.services):
-            run("traffic", self.require_traffic().ingest, entry, self.feed_at)
+            run("traffic", handover.ingest_traffic, self, entry, self.feed_at)
         if entry.vantage is Vantage.CANARY:
             run("statistics", self._ingest_canary_entry, entry)
         elif entry.vantage is Vantage.SERVER:
@@ -359,7 +358,7 @@ class Evaluator(EvaluatorState):
         for name, detector in self.detectors.items():
             # An incident about checks keeps changing between its events. Triage needs the incident as it was in the
             # event that may have been lost, which is what ``last_reported`` returns.
-            list_incidents = self.checks.groups.last_reported if detector is self.checks else detector.incidents
+            list_incidents = self.alerts.groups.last_reported if detector is self.alerts else detector.incidents
             for incident in self.faults.run(name, list_incidents):
                 # Triage has forgotten the operators' notes on an incident that closed long ago. A new event would
                 # overwrite the stored incident with a version that lacks them.

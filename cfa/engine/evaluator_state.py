@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
 
+from cfa.alerts.needed import as_needed
+from cfa.alerts.service_alerts import ServiceAlerts
 from cfa.config import CfaConfig
 from cfa.config.policy import (
     NORMAL_THRESHOLDS,
@@ -21,7 +23,6 @@ from cfa.config.policy import (
     PageThresholds,
 )
 from cfa.detectors.checks.detector import CheckDetector
-from cfa.detectors.checks.needed import as_needed
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.rules.detector import RuleDetector
@@ -40,6 +41,9 @@ from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.versions import VersionHistory
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.planned import PlannedWork
+from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER
 
@@ -84,6 +88,9 @@ class EvaluatorState:
     * ``versions``: request counts by deployed version, from which a deployment is judged.
     * ``probed_tables``: the tables and services that canaries probe, whose request counters are therefore ignored.
 
+    ``checks`` and ``traffic`` find the failures of services. :mod:`cfa.engine.handover` passes those on to ``alerts``
+    and to the ``recorder`` of uptime.
+
     :attr:`detectors` open incidents, and ``triage`` applies silences, maintenance windows and acknowledgements to them.
 
     Progress, with times in UTC seconds on the collector's clock:
@@ -117,12 +124,13 @@ class EvaluatorState:
         self.triage = Triage(evidence, config.inventory)
         self.faults = self.triage.faults
         self._report_after_fault = ReportAfterFault(self.faults)
-        self.checks = CheckDetector(config, self.triage, self._burn_severity_of)
+        self.checks = CheckDetector(config, self.faults, self._burn_severity_of)
+        self.recorder = UptimeRecorder(config.inventory)
+        self.alerts = ServiceAlerts(config, self.checks, self.recorder, self.triage)
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
         self.rules = RuleDetector(config, self.faults)
         self.traffic: TrafficDetector | None = None
-        """It judges the real requests of services, and reports to their alerts in ``checks``."""
         self.tables: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: RequestFailureDetector | None = None
@@ -146,7 +154,7 @@ class EvaluatorState:
     def detectors(self) -> dict[str, Detector]:
         """The detectors in use, by their key in a snapshot. The last three exist only once they have work."""
         detectors: dict[str, Detector | None] = {
-            "checks": self.checks,  # the results of checks, one service at a time
+            "checks": self.alerts,  # the alerts of services, by their checks and their traffic
             "jobs": self.jobs,  # the pings that jobs send, or fail to send
             "fleet": self.fleet,  # the canaries' own locations
             "rules": self.rules,  # expiring certificates and the like
@@ -166,10 +174,11 @@ class EvaluatorState:
         if self.traffic is None:
             from cfa.detectors.traffic.detector import TrafficDetector  # noqa: PLC0415
 
-            self.traffic = TrafficDetector(self.config, self.checks, self._paged_before_upgrade)
+            self.traffic = TrafficDetector(self.config, self.faults)
         return self.traffic
 
-    def _paged_before_upgrade(self, table: str) -> Incident | None:
+    def paged_before_upgrade(self, table: str) -> Incident | None:
+        """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
         return self.counters.paged_before_upgrade(table) if self.counters else None
 
     def require_tables(self) -> "TableProbeDetector":
@@ -203,6 +212,17 @@ class EvaluatorState:
     def counted_tables(self) -> Sequence[str]:
         """The names of the tables and routes whose requests the ``counters`` detector follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
+
+    def uptime_record(self, since: float, windows: Sequence[PlannedWork] = ()) -> UptimeRecord:
+        """Return a view of the uptime record in memory, with the outages that are still open."""
+        recorder = self.recorder
+        runs = {name: job.state.tally for name, job in self.jobs.jobs.items()}
+        record = UptimeRecord(
+            since=since, watched=recorder.watched, outages=recorder.outages, windows=windows, job_runs=runs
+        )
+        # As scattered failures, those of an outage that has yet to page would show in the minutes before it began.
+        of_traffic = self.traffic.pending_outages() if self.traffic else []
+        return record.with_outages([*self.alerts.open_outages(), *of_traffic])
 
     def _retract_host(self, host: str) -> None:
         """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts.
@@ -265,7 +285,7 @@ class EvaluatorState:
         if incident.source is Source.JOB:
             return self.jobs.is_failing(incident, since)
         if incident.source is Source.CHECKS:
-            return self.checks.is_failing(incident, service, since)
+            return self.alerts.is_failing(incident, service, since)
         # Any other incident counts as failing while it is open. The exception is an incident about counters, which
         # stays open for long after its last failure, and is called quiet during that time.
         return not any(detector.is_quiet(incident) for detector in self.counter_detectors)
@@ -273,23 +293,23 @@ class EvaluatorState:
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether the results behind the alert for ``service`` are recent enough to say anything at ``at``."""
         if incident.source is Source.CHECKS:
-            return self.checks.is_watched(incident, service, at)
+            return self.alerts.is_watched(incident, service, at)
         return True
 
     def _fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
-        return self.checks.fails_only_in_traffic(incident, service)
+        return self.alerts.fails_only_in_traffic(incident, service)
 
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         if incident.source is Source.CHECKS:
-            return self.checks.total_failures(incident, service)
+            return self.alerts.total_failures(incident, service)
         return self.tables.worsenings(incident) if self.tables else []
 
     def _widely_failing_since(self, incident: Incident, service: str) -> float | None:
-        return self.checks.widely_failing_since(incident, service)
+        return self.alerts.widely_failing_since(incident, service)
 
     def _needed(self, service: str) -> NeededService:
         """Return the recent failures and successes of a service that other services depend on."""
-        return as_needed(self.checks.monitor(service))
+        return as_needed(self.alerts.monitor(service))
 
     def _suspects(self, at: float) -> set[Suspect]:
         """Return the services whose DynamoDB tables are failing, but have not caused a page yet."""

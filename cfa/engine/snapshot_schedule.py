@@ -6,8 +6,8 @@ start. After an incident has changed, a snapshot is taken soon, because a replay
 might not give the same change.
 """
 
-REST_SECONDS = 120.0
-"""The time between two snapshots while nothing happens."""
+from cfa.config.policy import SNAPSHOT_REST_SECONDS
+
 MAX_REPLAY_SECONDS = 2.0
 """A snapshot is due once evaluating the entries since the last one has taken this long."""
 MAX_TIME_FRACTION = 0.02
@@ -30,7 +30,7 @@ class SnapshotSchedule:
         self._saved_at = at
         self._work_seconds_at_save = 0.0
         self.has_changes = True
-        """True if a snapshot should not wait for ``REST_SECONDS``. The engine sets it, as when an incident changes."""
+        """True if a snapshot should be taken soon. The engine sets it, as when an incident changes."""
 
     def is_due(self, at: float, work_seconds: float) -> bool:
         """Return whether to take a snapshot now."""
@@ -38,7 +38,7 @@ class SnapshotSchedule:
         if age < self._least_gap_seconds:
             return False
         replay_seconds = work_seconds - self._work_seconds_at_save
-        return self.has_changes or replay_seconds >= MAX_REPLAY_SECONDS or age >= REST_SECONDS
+        return self.has_changes or replay_seconds >= MAX_REPLAY_SECONDS or age >= SNAPSHOT_REST_SECONDS
 
     def record(self, *, began: float, ended: float, size_bytes: int, work_seconds: float) -> None:
         """Note that a snapshot was taken."""

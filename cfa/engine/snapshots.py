@@ -141,7 +141,7 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     def is_gone(check: str, location: str) -> bool:
         return location in evaluator.fleet.removed_locations or placement.excludes(check, location)
 
-    for detector in (evaluator.checks, *evaluator.rules.endpoint_rules):
+    for detector in (evaluator.alerts, *evaluator.rules.endpoint_rules):
         detector.forget_locations(is_gone)
 
 
@@ -155,8 +155,8 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     # collector's database, which keep their times. ``keep`` below cuts off what now lies in the future.
     state["checks"]["watched"] = watched
     _load_state(evaluator, state)
-    evaluator.checks.recorder.watched.keep(NEVER, evaluator.feed_at)
-    evaluator.checks.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
+    evaluator.recorder.watched.keep(NEVER, evaluator.feed_at)
+    evaluator.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
 
     # These components keep their counts in arrays with one slot for each period, which the shift above cannot move.
     for detector in evaluator.counter_detectors:

@@ -114,7 +114,7 @@ def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bo
     Pages about the engine itself do not count.
     """
     has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
-    if has_failing_tables or evaluator.checks.groups.state.open or evaluator.jobs.open:
+    if has_failing_tables or evaluator.alerts.groups.state.open or evaluator.jobs.open:
         return True
     return any(
         incident.state == "open" and incident.severity == "page" and not incident.is_internal

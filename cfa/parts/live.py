@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from math import ceil, inf
 
 from cfa.feeds.port import FeedUnavailable
-from cfa.parts.book import PartBook, PartUptime, worst_first
-from cfa.parts.counts import PartCounts
 from cfa.parts.reading import read_part_counts
 from cfa.services.live import LiveUptime
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.part_book import PartBook, PartUptime, worst_first
 from fivenines_core.model.inventory import BUDGET_SECONDS
 
 logger = logging.getLogger("cfa.api")

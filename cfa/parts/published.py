@@ -11,9 +11,9 @@ from math import inf
 from typing import NamedTuple
 
 from cfa.feeds.port import FeedUnavailable
-from cfa.parts.counts import PartCounts
 from cfa.parts.reading import add_part_counts
 from cfa.services.live import LOOK_BACK_SECONDS, LiveUptime
+from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 

@@ -6,10 +6,10 @@ from math import ceil
 
 import numpy as np
 
-from cfa.parts.counts import PartCounts
 from cfa.services.ledgers import LedgerSource
-from cfa.services.own_probes import counts_own_probes, without_own_probes
 from cfa.services.reading import chunk_seconds, split
+from cfa.uptime.ledger.own_probes import counts_own_probes, without_own_probes
+from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Vantage

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from cfa.parts.book import PartUptime
+from cfa.uptime.part_book import PartUptime
 from fivenines_core.model.formatting import join_names, percent
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.wire.traffic import OTHER, TrafficSource

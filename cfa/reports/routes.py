@@ -11,7 +11,6 @@ from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.time_to_page import summary
-from cfa.parts.book import divided_services
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
@@ -20,6 +19,7 @@ from cfa.reports.publishing.edition import edition_name, list_editions, media_ty
 from cfa.reports.publishing.schedule import next_due_at
 from cfa.services.live import LiveUptime
 from cfa.state.database import StateStore
+from cfa.uptime.part_book import divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import is_part

@@ -29,13 +29,11 @@ from numpy.typing import NDArray
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import earned_budget_seconds, full_budget_remaining, full_budget_seconds, full_budgets
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
 from cfa.services.state_rule import STATES, ServiceFacts, StateName
 from cfa.services.states import ServiceStates
-from cfa.services.uptime import Timeline, Uptime
 from cfa.services.window_counts import (
     LONGEST,
     SHOWN_WINDOWS,
@@ -45,6 +43,8 @@ from cfa.services.window_counts import (
 )
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
 from fivenines_core.model.subject import WHOLE_STORE
@@ -85,7 +85,7 @@ class ServiceBoard:
     ) -> None:
         """Without a ``book``, uptime comes from the evaluator's own record alone."""
         self.at = at
-        self.book = book or UptimeBook(evaluator.config.inventory, UptimeRecord.of(evaluator, since=0.0), at)
+        self.book = book or UptimeBook(evaluator.config.inventory, evaluator.uptime_record(since=0.0), at)
         self._config = evaluator.config
         self._store_name = catalogue.store
         self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)

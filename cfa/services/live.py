@@ -16,18 +16,18 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.detectors.checks.record import MEMORY_SECONDS
 from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
-from cfa.services.book import UptimeBook, UptimeRecord
-from cfa.services.estimate import LedgerShares
 from cfa.services.ledgers import CombinedLedgers
-from cfa.services.planned import excluded_windows
 from cfa.services.reading import read_shares
 from cfa.state.database import StateStore
 from cfa.statistics.spans import Span, clip, subtract, union
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.ledger.estimate import LedgerShares
+from cfa.uptime.planned import excluded_windows
+from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -93,7 +93,7 @@ class LiveUptime:
     def _record(self, since: float, at: float) -> UptimeRecord:
         """Return the engine's record from ``since`` on, with the maintenance windows that do not count for uptime."""
         windows = excluded_windows(self.maintenance.windows(since, at), self._engine.config.region)
-        return UptimeRecord.of(self._engine.evaluator, since, windows)
+        return self._engine.evaluator.uptime_record(since, windows)
 
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""
@@ -151,11 +151,11 @@ class LiveUptime:
         inventory = self._engine.config.inventory
         # A service counts as having checks if it has some now, or if the engine has recorded some in the past.
         with_checks = {name for name, service in inventory.services.items() if service.checks}
-        with_checks |= evaluator.checks.recorder.watched.services.keys()
+        with_checks |= evaluator.recorder.watched.services.keys()
         # Requests are counted by "table", which names a service, a route, or a database table that is no service.
         with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
         with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
-        with_counters |= evaluator.checks.recorder.watched.traffic.keys()
+        with_counters |= evaluator.recorder.watched.traffic.keys()
         basis = _Basis(self._exclusions, has_counted_services=bool(with_counters))
         if basis == self._basis and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
             return

@@ -11,10 +11,10 @@ from math import ceil
 from prometheus_client.core import Metric
 
 from cfa.services.board import ServiceBoard
-from cfa.services.sources import sources_of
 from cfa.services.state_rule import STATES
 from cfa.services.window_counts import SHOWN_WINDOWS, WINDOW_SECONDS, windows_view
 from cfa.statistics.metric_families import chunk_rows, gauge
+from cfa.uptime.sources import sources_of
 from fivenines_core.wire.api_services import Service
 
 _FIELDS = {

@@ -15,14 +15,14 @@ from pathlib import Path
 
 import msgspec
 
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
-from cfa.detectors.jobs.tally import RunTally
 from cfa.incidents.maintenance import MaintenanceLog
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.ledgers import LedgerSource
-from cfa.services.planned import excluded_windows
 from cfa.state.action_rows import read_actions
 from cfa.state.outage_rows import read_outages
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.planned import excluded_windows
+from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.run_tally import RunTally
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS

@@ -1,18 +1,13 @@
 """Describe a service's sources for the API: each one's figures and graph, and whether it can be read now (pure)."""
 
 from math import ceil, inf
-from typing import TYPE_CHECKING
 
 from cfa.engine.evaluator import Evaluator
-from cfa.services.book import UptimeBook
 from cfa.services.history import uptime_by_step
-from cfa.services.sources import sources_of
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.sources import sources_of
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_services import SourceFigures
-from fivenines_core.wire.marks import NEVER
-
-if TYPE_CHECKING:
-    from cfa.detectors.traffic.hosts import Hosts
 
 UNREADABLE_SECONDS = 30.0
 """The collector repeats every ten seconds which targets it can read, so a shorter silence means nothing."""
@@ -67,13 +62,7 @@ def _unreadable_sources(evaluator: Evaluator, service: str, now: float) -> dict[
     unreadable: dict[str, float] = {}
     for name, source in traffic.sources.items():
         is_scraped = name in settings.part_labels and source.hosts.are_scraped
-        silent_since = _silent_since(source.hosts)
+        silent_since = source.hosts.silent_since()
         if is_scraped and now - silent_since > UNREADABLE_SECONDS:
             unreadable[name] = silent_since
     return unreadable
-
-
-def _silent_since(hosts: "Hosts") -> float:
-    """Return when any of the hosts was last heard from, or if none ever was, when the first attempt failed."""
-    heard_at = max([hosts.read_at, *hosts.reported_at.values()])
-    return min(hosts.unread_since.values(), default=inf) if heard_at == NEVER else heard_at

@@ -94,10 +94,10 @@ class ServiceStates:
                     is_removed=_has_left(name, self._config) and not has_recent_requests,
                     only_job=self.jobs.get(number) if is_only_a_job else None,
                     has_checks=has_checks,
-                    checks=evaluator.checks.status(name, at) if has_checks else None,
+                    checks=evaluator.alerts.status(name, at) if has_checks else None,
                     do_canaries_report=do_canaries_report,
                     do_all_requests_fail=has_recent_requests and requests[BAD] > 0 and requests[GOOD] == 0,
-                    is_traffic_pending=evaluator.checks.pending_traffic_seconds(name) >= TRAFFIC_WAIT_SECONDS,
+                    is_traffic_pending=evaluator.alerts.pending_traffic_seconds(name) >= TRAFFIC_WAIT_SECONDS,
                     counts=recent_counts[number],
                 )
             )

@@ -22,7 +22,6 @@ from typing import Any, ParamSpec, Self, TypeVar
 
 import msgspec
 
-from cfa.detectors.checks.record import RETENTION_SECONDS, RecordedOutage
 from cfa.detectors.jobs.state import JobState
 from cfa.feeds.port import FeedRun
 from cfa.incidents.actions import RecordedAction
@@ -43,6 +42,7 @@ from cfa.state.replica_rows import ReplicaRows
 from cfa.state.salvage import UNREADABLE
 from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
+from cfa.uptime.record import RETENTION_SECONDS, RecordedOutage
 
 __all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
 

@@ -7,10 +7,10 @@ from math import inf
 
 import msgspec
 
-from cfa.detectors.checks.alert import BLIP
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
+from cfa.incidents.recovery_reasons import BLIP
 from cfa.statistics.spans import Stretch
+from cfa.uptime.record import RecordedOutage
 from fivenines_core.wire.incident import LEARNED_LATE
 
 _SCHEMA = "CREATE TABLE outages (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID"

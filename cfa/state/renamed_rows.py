@@ -10,10 +10,10 @@ from pathlib import Path
 
 import msgspec
 
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.renaming import with_current_names
+from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.renames import Renames
 
 logger = logging.getLogger("cfa")

@@ -8,10 +8,10 @@ from typing import Any
 
 import msgspec
 
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
+from cfa.uptime.record import RecordedOutage
 
 UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
 _BODY_TYPES: dict[str, type] = {

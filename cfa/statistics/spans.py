@@ -31,6 +31,11 @@ class Stretch(NamedTuple):
         return (self.end - self.start) * self.share
 
 
+def whole_second(at: float) -> float:
+    """Round a time to the second. Successes carry only their second, so downtime is no more exact than that."""
+    return float(round(at))
+
+
 def insert(spans: list[Span], start: float, end: float, max_gap: float = 0.0) -> None:
     """Add a span, and join it with those that are at most ``max_gap`` away."""
     first, stop = bisect_left(spans, start - max_gap, key=_END), bisect_right(spans, end + max_gap, key=_START)

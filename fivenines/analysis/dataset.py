@@ -10,15 +10,15 @@ from typing import Any, TypeVar
 
 import pandas as pd
 
-from cfa.parts.book import PartUptime, divided_services, part_uptimes
 from cfa.parts.reading import read_part_counts
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
 from cfa.reports.model.period import Period
-from cfa.services.book import UptimeBook
 from cfa.services.reading import read_shares
-from cfa.services.scattered import MAX_UNREAD_SECONDS
 from cfa.statistics.spans import Span
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
+from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from fivenines.analysis.frames import CountFrames, outage_frame
 from fivenines.analysis.uptime_frames import downtime_frame, part_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records

@@ -4,11 +4,11 @@ from itertools import pairwise
 
 import pandas as pd
 
-from cfa.parts.book import PartUptime
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
-from cfa.services.book import UptimeBook
 from cfa.statistics.spans import Span
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.part_book import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 
 UPTIME_COLUMNS = {

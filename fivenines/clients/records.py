@@ -19,9 +19,9 @@ from cfa.reports.generating.collectors import fetch_counters, open_collectors
 from cfa.reports.generating.files import fetch_incidents, fetch_record
 from cfa.reports.generating.stored_incidents import read_incidents
 from cfa.reports.model.incidents import ReportedIncident
-from cfa.services.book import UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_record
+from cfa.uptime.book import UptimeRecord
 from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError
 from collector.history.reading import History

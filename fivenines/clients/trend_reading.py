@@ -15,8 +15,8 @@ from msgspec import structs
 from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.reading import add_totals, read_shares
+from cfa.uptime.book import UptimeBook, UptimeRecord
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of

@@ -146,3 +146,7 @@ class Inventory:
             needed |= new
             unvisited += new
         return needed - {name}
+
+
+UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)
+"""The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""

@@ -12,6 +12,9 @@ LOOSE_OBJECTIVE, LOOSE_SECONDS = 0.999, 45.0
 USUAL_SECONDS, AFTER_SHORT_OUTAGE_SECONDS = 3.0, 30.0
 RECOVERY_SECONDS = 10.0
 """A recovery is confirmed by a second good result, from a probe that started this long after the first."""
+DOWNTIME_WINDOW_SECONDS = 600.0
+"""Outages within this time add up towards ``page_after``."""
+SHORT_OUTAGE_SECONDS = 120.0
 
 PageAfterReason = Literal["configured", "objective", "recent_short_outage"]
 

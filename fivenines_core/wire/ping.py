@@ -11,6 +11,10 @@ MAX_TOKEN_CHARS = 128
 MAX_EXIT_STATUS = 2**63 - 1
 HOLD_SECONDS = 15.0
 """The console holds a ping this long for an alarm engine that is away, so a shorter absence loses none."""
+NO_ID = ""
+"""The id of the run whose pings have none. Such runs cannot be told apart, so a start replaces the previous one."""
+MAX_RUNS = 100
+"""The most runs of one job that are followed at a time."""
 
 PingKind = Literal["success", "start", "fail", "log"]
 

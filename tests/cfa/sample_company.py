@@ -7,14 +7,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.incidents.incident import Incident
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.audience import OPERATORS, Audience
 from cfa.reports.model.report import Report, ReportedIncident
 from cfa.reports.rendering.page import render
-from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Stretch
+from cfa.uptime.planned import PlannedWork
+from cfa.uptime.record import RecordedOutage
 from fivenines.config import load
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry

@@ -6,14 +6,14 @@ from dataclasses import replace
 from msgspec import structs
 
 from cfa.config.slow import SlowObjective
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.incidents.incident import Incident
 from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedIncident
-from cfa.services.book import UptimeRecord
-from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Span, Stretch
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.planned import PlannedWork
+from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentEvidence, TimelineEntry

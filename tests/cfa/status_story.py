@@ -5,9 +5,9 @@ from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.planned import excluded_windows
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.planned import excluded_windows
 from fivenines_core.model.status_page import main_page
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
@@ -56,7 +56,7 @@ class StatusStory(Story):
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
-        book = UptimeBook(self.config.cfa.inventory, UptimeRecord.of(self.evaluator, 0.0, windows), at)
+        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(0.0, windows), at)
         return Situation(self.evaluator, catalogue, listed, book, maintenance=self.log, part_counts=part_counts)
 
     def outages(self, *names):

@@ -25,7 +25,7 @@ def _story() -> StatusStory:
     story.second += 6 * 86_400
     story.run(60)
     story.act("notice", "n-1", text="Order confirmations arrive up to an hour late.", services=("shop",))
-    watched, span = story.evaluator.checks.recorder.watched, (START, START + story.second)
+    watched, span = story.evaluator.recorder.watched, (START, START + story.second)
     watched.running, watched.services = [span], {"shop": [span], "api": [span]}
     return story
 

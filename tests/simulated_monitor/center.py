@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from cfa.delivery.planning import Planner
+from cfa.engine import handover
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
@@ -29,7 +30,8 @@ class CheckEvaluator(Evaluator):
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
         """Ingest one feed entry and return the resulting incident events."""
         self._advance_clock(entry.received_at)
-        return self.triage.process_events(self.checks.step(entry, self.feed_at)) + self.triage.review_all(self.at)
+        events = handover.ingest_checks(self, entry, self.feed_at)
+        return self.triage.process_events(events) + self.triage.review_all(self.at)
 
 
 class Engine:

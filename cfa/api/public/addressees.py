@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from cfa.config import CfaConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
-from cfa.services.book import UptimeBook
+from cfa.uptime.book import UptimeBook
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.model.subject import owner_of

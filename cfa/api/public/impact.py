@@ -11,8 +11,8 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
-from cfa.services.uptime import Timeline
 from cfa.statistics.spans import Span, clip, insert, subtract, union
+from cfa.uptime.timeline import Timeline
 
 MAX_GAP_SECONDS = 9.0
 """Failures this close together are listed as one outage."""

@@ -16,8 +16,8 @@ from cfa.api.public.windows import PageWindows
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from cfa.parts.state import part_state
-from cfa.services.uptime import DowntimeRow, Uptime
 from cfa.statistics.spans import Span, insert, subtract, union
+from cfa.uptime.timeline import DowntimeRow, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire import public_status as public

@@ -9,11 +9,11 @@ from cfa.api.public.impact import affects_customers
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog
-from cfa.parts.book import PartBook
-from cfa.parts.counts import PartCounts
 from cfa.services.board import ServiceBoard
-from cfa.services.book import UptimeBook
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.part_book import PartBook
 
 
 def may_be_listed(incident: Incident) -> bool:

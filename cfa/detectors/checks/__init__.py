@@ -1,5 +1,5 @@
-"""Detect the outages of services from the results of their checks.
+"""Find out from the results of checks what is down.
 
-To follow a failure, read ``target`` (the locations vote on one check at one address), ``outage`` (a service's alert
-pages and resolves) and ``groups`` (alerts become incidents). ``detector`` and ``monitor`` connect them.
+``detector`` turns a canary's report into findings. Each is a location's ``vote`` on a ``target``, which is one check at
+one address, and ``votes`` has all those of a service. :mod:`cfa.alerts` decides who must know.
 """

@@ -1,427 +1,101 @@
-"""Pass the results of checks to one monitor for each service, and their alerts on to grouping (pure).
+"""Turn the reports of canaries into findings about services (pure).
 
-Results come from canaries, the processes that probe. Each *entry* of the feed is one batch from one canary host, and
-each *reading* in it counts one second of results for one check. A service's monitor decides when the service has an
-alert. Grouping (:mod:`cfa.detectors.checks.groups`) then turns the alerts into incidents.
-
-The code for each service runs behind a fault barrier, ``faults``, which reports an exception and lets the other
-services go on.
+Canaries are the processes that probe. Each *entry* of the feed is one batch from one canary host, and each *reading* in
+it counts one second of results for one check.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Any
 
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.checks import extent
-from cfa.detectors.checks.alert import Alert
-from cfa.detectors.checks.alert_figures import AlertFigures, figures_of
-from cfa.detectors.checks.attendance import Attendance
-from cfa.detectors.checks.describe import IncidentWriter, recorded_outage
-from cfa.detectors.checks.failures import failures_in
-from cfa.detectors.checks.group import GroupsState
-from cfa.detectors.checks.groups import IncidentGroups
+from cfa.detectors.checks.failures import Failure, failures_in
 from cfa.detectors.checks.journey_runs import JourneyRuns
-from cfa.detectors.checks.late_traffic import past_outages
-from cfa.detectors.checks.monitor import MonitorState, ServiceMonitor
-from cfa.detectors.checks.record import RecordedOutage, UptimeRecorder, WatchedTime
-from cfa.detectors.checks.status import ServiceStatus
-from cfa.detectors.checks.traffic_report import TrafficReport
-from cfa.detectors.checks.votes import Environment
-from cfa.incidents.evidence import TotalFailure
-from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.triage import Triage
+from cfa.detectors.checks.votes import Environment, ServiceVotes, VotesState
 from cfa.statistics.objective import Objective
-from cfa.statistics.spans import Span
+from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.model.placement import IsGone, Placement
+from fivenines_core.model.placement import Placement
 from fivenines_core.model.subject import Subject, subject_of
 from fivenines_core.wire.incident import Severity
-from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome
-from fivenines_core.wire.series import CutOff, FeedEntry, Reading
-
-SECONDS_PER_MONITOR = 0.002
-"""The pause between two evaluations grows by this with each failing service, which bounds their cost.
-
-An alert that fires or ends does not wait for it.
-"""
-MAX_PAUSE_SECONDS = 2.0
-PRUNE_SECONDS = 600.0
-TRAFFIC_UNKNOWN_SECONDS = 180.0
-"""The age at which a count says nothing about the present: two samples a minute apart, and a minute of delay."""
+from fivenines_core.wire.series import FeedEntry, Reading
 
 
-class _StoredState(msgspec.Struct):
-    monitors: dict[ServiceName, MonitorState] = {}
-    groups: GroupsState = msgspec.field(default_factory=GroupsState)
-    attendance: Attendance = msgspec.field(default_factory=Attendance)
-    evaluated_at: Timestamp = NEVER
-    pruned_at: Timestamp = NEVER
-    watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
-    open_outages: list[RecordedOutage] = []
-    """The downtime of the open alerts. ``load`` ignores it; :mod:`cfa.services.reading` reads it from the snapshot."""
+class CheckFinding(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """What one canary host found with the probes of one check that it started in one whole ``second``."""
+
+    subject: Subject
+    host: str
+    second: float
+    is_planned: bool
+    """True for probes on the check's regular schedule, as opposed to retries after a failure."""
+    successes: int
+    failures: Sequence[Failure]
 
 
 class CheckDetector:
-    """The detector for checks. A healthy service costs only the recording of its results."""
-
-    stored_type = _StoredState
+    """The detector for checks. ``environment`` is what the votes of all services share."""
 
     def __init__(
-        self, config: CfaConfig, triage: Triage, burn_severity: Callable[[str], Severity | None] = lambda _: None
+        self, config: CfaConfig, faults: FaultBarrier, burn_severity: Callable[[str], Severity | None]
     ) -> None:
         inventory = config.inventory
         self._inventory = inventory
         self._placement = Placement(inventory)
         self._objective = Objective(config.objectives.default, config.objectives.tables)
+        self._faults = faults
         service_by_check = {check: name for name, service in inventory.services.items() for check in service.checks}
         # The services share this detector's yearly allowance of false pages equally.
         false_pages_per_service = config.false_pages_each / max(1, len(inventory.services))
-        self._environment = Environment(
+        self.environment = Environment(
             false_pages_per_year=false_pages_per_service,
             removed=config.removed,
             burn_severity=burn_severity,
             owners=service_by_check,
             locations=frozenset(inventory.locations),
         )
-        writer = IncidentWriter(config.region, inventory, self._objective, self._figures_of)
-        self.groups = IncidentGroups(inventory, triage, writer, self._healthy_at)
-        self._triage = triage
-        self.faults = triage.faults
-        self.recorder = UptimeRecorder(inventory)
         self.journey_runs = JourneyRuns(service_by_check)
-        self._monitors: dict[str, ServiceMonitor] = {}
-        self._active: dict[str, ServiceMonitor] = {}
-        """The monitors with a recent failure or an open alert. The others are *quiet*, and need no evaluation."""
-        self._ended: list[Alert] = []
-        """The ended alerts that have yet to be grouped and recorded. If that raises, they stay for the next step."""
-        self._evaluated_at = NEVER
-        self._pruned_at = NEVER
 
-    def monitor(self, name: str) -> ServiceMonitor:
-        """Return a service's monitor, creating it if it is new."""
-        return self._monitors.get(name) or self._add_monitor(name, MonitorState())
-
-    def _add_monitor(self, name: str, state: MonitorState) -> ServiceMonitor:
+    def create_votes(self, name: str, state: VotesState) -> ServiceVotes:
+        """Return the votes on a service's checks, continuing from ``state``."""
         service = self._inventory.services.get(name)
         if service is None:  # a canary may run checks that the engine's configuration does not list
             allowed_failure_share = self._objective.allowed(name)
             service = MonitoredService(name=name, objective=1.0 - allowed_failure_share)
-        monitor = ServiceMonitor(service, self._environment, state)
-        self._monitors[name] = monitor
-        if not monitor.is_quiet:
-            self._active[name] = monitor
-        return monitor
+        return ServiceVotes(service, self.environment, state)
 
-    # --- Results ---
-
-    def step(self, entry: FeedEntry, at: float) -> list[IncidentEvent]:
-        """Apply the entry of a canary host, and return the resulting incident events."""
-        self._environment.attendance.record_report(entry.host, entry.zone, at)
-        self.recorder.record_report(at)
-        has_news = self._ingest_entry(entry, at)
-        if at - self._pruned_at >= PRUNE_SECONDS:
-            self._prune(at)
-            has_news = True  # pruning may end the alerts of removed checks
-
-        pause = min(MAX_PAUSE_SECONDS, SECONDS_PER_MONITOR * len(self._active))
-        is_evaluation_due = at - self._evaluated_at >= pause
-        if is_evaluation_due:
-            self._evaluated_at = at
-            for name, monitor in self._active.items():
-                self.faults.run(f"service {name}", monitor.evaluate, at)
-        # Group after each evaluation, and at once if an alert has fired or ended.
-        if self._ended or (self._active and (is_evaluation_due or has_news)):
-            return self.regroup(at)
-        return []
-
-    def _ingest_entry(self, entry: FeedEntry, at: float) -> bool:
-        """Pass each reading to its service's monitor, and return whether an alert has fired or ended."""
+    def ingest(self, entry: FeedEntry, at: float) -> list[CheckFinding]:
+        """Note that a canary host has reported, and return its findings."""
+        self.environment.attendance.record_report(entry.host, entry.zone, at)
         readings: Sequence[Reading] = entry.readings
         # Failures and successes must be applied in order of time. An entry without failures needs no sorting.
         if any(reading.failures for reading in readings):
             readings = sorted(readings, key=lambda reading: reading.at)
-        has_news = False
+        findings = []
         for reading in readings:
             subject = subject_of(reading.series)
             # Skip what is not the result of a check, or comes from a location that should not run this check.
             if subject is None or self._placement.excludes(subject.check, entry.zone):
                 continue
-            monitor = self.monitor(subject.service)
             try:
-                self._ingest(monitor, subject, reading, entry.host, at)
+                findings.append(self._ingest_reading(reading, subject, entry.host, at))
             except Exception as error:  # noqa: BLE001 -- the barrier reports it
-                self.faults.handle(f"service {subject.service}", error)
-            if subject.service in self._active and monitor.has_news:
-                has_news = True
-        return has_news
+                self._faults.handle(f"service {subject.service}", error)
+        return findings
 
-    def _ingest(self, monitor: ServiceMonitor, subject: Subject, reading: Reading, host: str, at: float) -> None:
-        """Pass one reading's successes and failures to the service's monitor and to the uptime record."""
+    def _ingest_reading(self, reading: Reading, subject: Subject, host: str, at: float) -> CheckFinding:
         # A journey is a check with several steps. Its step times arrive in reading.failures, even for a success.
         if reading.failures:
             self.journey_runs.record(subject.check, subject.location, reading.failures, at)
-        # The canary's clock may be ahead, so a reading from the future counts for the current second.
-        second = float(min(reading.at, int(at)))
-        if successes := reading.counts.get(Outcome.SUCCESS):
-            self.recorder.record_result(subject.service, subject.check, second, at)
-            # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure.
-            is_planned = reading.series.level is Level.ATTEMPT
-            monitor.record_successes(subject, host, second, successes, is_planned=is_planned, now=at)
-            has_only_successes = len(reading.counts) == 1
-            if has_only_successes:
-                return
-        for failure in failures_in(reading, subject, host, at):
-            self._active[subject.service] = monitor
-            self.recorder.record_result(subject.service, subject.check, second, at)
-            monitor.record_failure(subject, failure, at)
-
-    # --- Traffic ---
-
-    def follow_traffic(self, service: str, report: TrafficReport, at: float) -> None:
-        """Apply a report of failing requests to a service's alert. Call :meth:`regroup` after the tick's last."""
-        monitor = self.monitor(service)
-        self._active[service] = monitor
-        needed = [self.monitor(name) for name in sorted(self._inventory.dependencies_of(service))]
-        past = past_outages(monitor, needed, self._triage.times_muted(service, at))
-        monitor.follow_traffic(report, lambda failure: any(outage.explains(failure) for outage in past), at)
-        alert = monitor.joint.alert
-        if alert and alert.severity == "page":
-            monitor.joint.follow_worsening(alert, report, self._latest_news_at(monitor, alert, at), at)
-
-    def _latest_news_at(self, monitor: ServiceMonitor, alert: Alert, at: float) -> float:
-        """Return the time of an alert's latest page, or of the latest news that a check is down everywhere."""
-        status = self._triage.alert(alert.incident_id or "", alert.service)
-        if status is None or not status.is_announced:
-            return at  # its page is yet to come, and will say how things are then
-        down = [failure for failure in extent.total_failures(monitor, alert, self._now()) if failure.has_lasted]
-        return max([status.changed_at, *(failure.since + monitor.votes.page_after(at) for failure in down)])
-
-    def totally_down(self, service: str) -> list[Span]:
-        """Return the latest time in which all of a service's checks were down everywhere, if there was one."""
-        return extent.totally_down(self.monitor(service), self._now())
-
-    # --- Incidents and downtime ---
-
-    def regroup(self, at: float) -> list[IncidentEvent]:
-        """Turn the monitors' alerts into incident events, and record the downtime of those that have ended."""
-        late = []  # alerts of known outages, for which delayed results have shown more downtime
-        for name in sorted(self._active):
-            monitor = self._active[name]
-            self._ended += monitor.take_ended()
-            for outage in self._outages(monitor.take_ended_members()):
-                self.recorder.record_outage(outage)
-            late += monitor.take_late_downtime()
-            if monitor.is_quiet:
-                del self._active[name]
-        events = self.groups.evaluate(self._alerts(), self._ended, at)
-        for outage in self._outages(self._ended):
-            self.recorder.record_outage(outage)
-        self._ended = []
-        # The recorder adds only the late downtime that it lacks, and that no open outage covers either.
-        for outage in self._outages(late):
-            still_open = self._open_outages_of(self.monitor(outage.service))
-            self.recorder.record_late(outage, still_open)
-        return events
-
-    def _outages(self, alerts: list[Alert]) -> list[RecordedOutage]:
-        """Return the downtime of these alerts."""
-        outages = []
-        for alert in alerts:
-            # A single location's trouble is no downtime. A joint alert's is recorded by its members and its sources.
-            if alert.kind == "location" or alert.traffic:
-                continue
-            try:
-                outages.append(recorded_outage(alert, self._now()))
-            except Exception as error:  # noqa: BLE001 -- the barrier reports it
-                self.faults.handle(f"service {alert.service}", error)
-        return outages
-
-    def open_outages(self) -> list[RecordedOutage]:
-        """Return the downtime of the open alerts, up to the latest report of a canary."""
-        return [outage for name in sorted(self._active) for outage in self._open_outages_of(self._active[name])]
-
-    def _open_outages_of(self, monitor: ServiceMonitor) -> list[RecordedOutage]:
-        outages = self._outages(monitor.alerts)
-        if joint := monitor.joint.alert:
-            for outage in self._outages(monitor.members):
-                outages.append(msgspec.structs.replace(outage, incident=joint.incident_id))
-        return outages
-
-    def _now(self) -> float:
-        """Return the time of the latest report of any canary, which serves as the detector's clock."""
-        return self._environment.attendance.reported_at
-
-    def _prune(self, at: float) -> None:
-        self._pruned_at = at
-        self.groups.prune(at)
-        self.recorder.prune()
-        self._environment.attendance.forget_silent()
-        for name, monitor in list(self._monitors.items()):
-            monitor.prune(at)
-            if not monitor.results.checks and name not in self._active and name not in self._inventory.services:
-                del self._monitors[name]
-
-    def _figures_of(self, alert: Alert) -> AlertFigures:
-        return figures_of(alert, self._monitors.get(alert.service), self.recorder, self._now())
-
-    def _healthy_at(self, alert: Alert) -> float:
-        """Return the time of the last success at an alert's failing targets, or the alert's start if that is earlier.
-
-        A *target* is one check at one address. It has a *vote* for each location, with that location's latest results.
-        """
-        if alert.only_traffic:
-            return alert.started_at
-        targets = self.monitor(alert.service).votes.targets(alert.targets).values()
-        votes = [vote for target in targets for vote in target.votes.values()]
-        last_success_at = max((vote.good_at for vote in votes), default=NEVER)
-        return min(alert.started_at, last_success_at)
-
-    def _alerts(self) -> list[Alert]:
-        return [alert for name in sorted(self._active) for alert in self._active[name].alerts]
-
-    # --- Corrections and operators ---
-
-    def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
-        """Undo the false alerts of a cut-off, and announce at once what the other locations saw instead.
-
-        A *cut-off* is a time in which the centre, the machine that runs the alarm engine, had lost its network. The
-        failures of its own probes in that time say nothing about the services.
-        """
-        self.recorder.retract(cut_off)
-        events = self.groups.retract_closed(cut_off, at)
-        false_alerts = []
-        for monitor in self._monitors.values():
-            false_alerts += monitor.retract(cut_off)
-        real_alerts = self._alerts()
-        events += self.groups.retract_open(cut_off, false_alerts, real_alerts, at)
-        for monitor in self._active.values():
-            monitor.evaluate(at)
-        return events + self.regroup(at)
-
-    def forget_locations(self, is_gone: IsGone) -> None:
-        """Forget the latest results of the locations that no longer run a check, so that they no longer count."""
-        for monitor in self._monitors.values():
-            monitor.results.forget_votes(is_gone)
-
-    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
-        """Close an incident for an operator. There are no events if it is not one of this detector's."""
-        alerts = [alert for alert in self._alerts() if alert.incident_id == incident_id]
-        if not alerts:  # no monitor has an alert to close, so only grouping can still hold the incident
-            return self.groups.resolve(incident_id, reason, at)
-        for alert in alerts:
-            self._monitors[alert.service].close(alert, reason, at)
-        return self.regroup(at)
-
-    def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
-        """Take over an open incident and its alerts from an older snapshot, and return the incident."""
-        adopted = []
-        for alert in alerts:
-            monitor = self.monitor(alert.service)
-            self._active[alert.service] = monitor
-            adopted.append(monitor.adopt(alert))
-        return self.groups.adopt(incident, adopted)
-
-    # --- Questions ---
-
-    def status(self, service: str, at: float) -> ServiceStatus | None:
-        """Return a service's state by its checks, or None if none of them has a result."""
-        monitor = self._monitors.get(service)
-        return monitor.status(at) if monitor and monitor.results.checks else None
-
-    def failing_alerts(self, service: str) -> list[Alert]:
-        """Return the alerts of a service's checks that fail now. A single location's trouble is left out."""
-        monitor = self._monitors.get(service)
-        alerts = monitor.check_alerts if monitor else []
-        return [alert for alert in alerts if alert.kind != "location" and alert.is_failing]
-
-    def pending_traffic_seconds(self, service: str) -> float:
-        """Return for how long a service's requests have been failing without a page or a ticket being due."""
-        monitor = self._monitors.get(service)
-        if monitor is None:
-            return 0.0
-        pending = [failure for failure in monitor.joint.failures if failure.is_failing and not failure.is_due]
-        return max((failure.until - failure.since for failure in pending), default=0.0)
-
-    def is_failing(self, incident: Incident, service: str, since: float) -> bool:
-        """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
-        alert = self._alert_in(incident, service)
-        return alert is not None and alert.is_failing and alert.last_failure_at >= since
-
-    def fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
-        """Return whether real requests are part of a service's alert in an incident, and no check fails now."""
-        alert = self._alert_in(incident, service)
-        if alert is None or alert.traffic is None:
-            return False
-        return not any(member.is_failing for member in self.monitor(service).members)
-
-    def is_watched(self, incident: Incident, service: str, at: float) -> bool:
-        """Return whether recent probes still show a service's outage.
-
-        If its locations have stopped reporting, the outage may be over, and must not explain another service's failure.
-        """
-        monitor = self.monitor(service)
-        checks = [target.check for alert in monitor.alerts for target in alert.targets]
-        # ``unknown_seconds`` is the age at which a check's result says nothing about the present.
-        max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
-        if monitor.joint.failures:
-            max_age = max(max_age, TRAFFIC_UNKNOWN_SECONDS)
-        return self.is_failing(incident, service, since=at - max_age)
-
-    def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
-        """Return the checks of a service's alert in an incident that are down everywhere, and its traffic's news."""
-        alert = self._alert_in(incident, service)
-        if alert is None:
-            return []
-        monitor = self.monitor(service)
-        failures = extent.total_failures(monitor, alert, self._now())
-        status = self._triage.alert(incident.id, service)
-        if status and alert.traffic and monitor.joint.worsening:
-            known_at = max(status.changed_at, status.acknowledged_at or NEVER)
-            failures += extent.lasting_returns(monitor, alert, failures, known_at, self._now())
-            failures += monitor.joint.worsening.as_failures()
-        return failures
-
-    def widely_failing_since(self, incident: Incident, service: str) -> float | None:
-        """Return since when a service's alert in an incident has been wide enough to break other services, or None."""
-        alert = self._alert_in(incident, service)
-        return extent.widely_failing_since(self.monitor(service), alert, self._now()) if alert else None
-
-    def _alert_in(self, incident: Incident, service: str) -> Alert | None:
-        alerts = self._active[service].alerts if service in self._active else []
-        return next((alert for alert in alerts if alert.incident_id == incident.id), None)
-
-    def incidents(self) -> list[Incident]:
-        """Return the open and the recently closed incidents."""
-        return self.groups.incidents(self._alerts())
-
-    # --- Snapshots ---
-
-    def state(self) -> _StoredState:
-        """Return the state to store in a snapshot."""
-        return _StoredState(
-            monitors={name: monitor.stored() for name, monitor in self._monitors.items()},
-            groups=self.groups.state,
-            attendance=self._environment.attendance,
-            evaluated_at=self._evaluated_at,
-            pruned_at=self._pruned_at,
-            watched=self.recorder.watched,
-            open_outages=self.open_outages(),
+        successes = reading.counts.get(Outcome.SUCCESS, 0)
+        has_only_successes = successes > 0 and len(reading.counts) == 1
+        return CheckFinding(
+            subject=subject,
+            host=host,
+            # The canary's clock may be ahead, so a reading from the future counts for the current second.
+            second=float(min(reading.at, int(at))),
+            is_planned=reading.series.level is Level.ATTEMPT,
+            successes=successes,
+            failures=() if has_only_successes else failures_in(reading, subject, host, at),
         )
-
-    def load(self, state: Any) -> None:
-        """Restore a decoded :meth:`state`."""
-        stored = msgspec.convert(state, _StoredState)
-        self.groups.state = stored.groups
-        self._environment.attendance = stored.attendance
-        self._evaluated_at = stored.evaluated_at
-        self._pruned_at = stored.pruned_at
-        self.recorder.watched = stored.watched
-        self._monitors = {}
-        self._active = {}
-        for name, monitor_state in stored.monitors.items():
-            monitor = self._add_monitor(name, monitor_state)
-            # Note the checks whose configured addresses have changed since the snapshot.
-            monitor.results.record_moves(stored.attendance.reported_at)

@@ -16,19 +16,12 @@ from collections.abc import Mapping
 
 import msgspec
 
-from cfa.config.policy import BLIND_SECONDS
+from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.detectors.checks.target import Target
-from cfa.detectors.checks.vote import GRACE_SECONDS, Timing
-from cfa.statistics.spans import Stretch, worst_of
+from cfa.detectors.checks.vote import Timing
+from cfa.statistics.spans import Stretch, whole_second, worst_of
+from cfa.uptime.ended_stretches import EndedStretches
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
-
-MAX_STRETCHES = 256
-"""If an alert has more ended stretches than this, neighbouring ones are joined."""
-
-
-def whole_second(at: float) -> float:
-    """Round a time to the second. Successes carry only their second, so downtime is no more exact than that."""
-    return float(round(at))
 
 
 class DownCheck(msgspec.Struct, kw_only=True):
@@ -73,12 +66,11 @@ class DownCheck(msgspec.Struct, kw_only=True):
         self.share = len(self.addresses) / (len(self.addresses) + working)
 
 
-class DowntimeMeter(msgspec.Struct):
+class DowntimeMeter(EndedStretches):
     """The stretches that have ``ended``, and the checks that are still ``down``."""
 
-    ended: list[Stretch] = []
-    down: dict[str, DownCheck] = {}
-    samples: dict[str, dict[str, float]] = {}
+    down: dict[str, DownCheck] = msgspec.field(default_factory=dict)
+    samples: dict[str, dict[str, float]] = msgspec.field(default_factory=dict)
     """The seconds of sampled failures, by check and location."""
     sampled_seconds: float = 0.0
     """The sampled downtime that has been added to ``ended`` so far."""
@@ -169,13 +161,6 @@ class DowntimeMeter(msgspec.Struct):
         self.probe_seconds = max(self.probe_seconds, seconds)
         self.add(Stretch(start, self.sampled_until))
 
-    def add(self, stretch: Stretch) -> None:
-        """Add a stretch that has ended."""
-        self.ended.append(stretch)
-        if len(self.ended) > MAX_STRETCHES:
-            # ``worst_of`` removes overlaps: where stretches overlap, it keeps the one with the highest share.
-            self.ended = _condensed([part for _, part in worst_of(self.ended)])
-
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return the downtime up to ``at``, in order and without overlaps."""
         ongoing = [down.until(at) for down in self.down.values()]
@@ -193,23 +178,3 @@ def _changed_at(target: Target, timing: Timing) -> float:
     next_result_at = target.down_until + timing.interval_seconds + timing.timeout_seconds
     # ``down_until`` is the last failure that proves the outage. It stands in if the target is not up yet.
     return min(target.up_since or target.down_until, next_result_at)
-
-
-def _condensed(stretches: list[Stretch], max_seconds: float = 10.0) -> list[Stretch]:
-    """Join neighbouring stretches until at most half of ``MAX_STRETCHES`` are left.
-
-    A joined stretch includes the healthy time between its parts, and gets a lower share so that the downtime stays the
-    same. It is at most ``max_seconds`` long, a limit that is doubled until few enough stretches are left.
-    """
-    joined = stretches[:1]
-    for stretch in stretches[1:]:
-        last = joined[-1]
-        joined_seconds = stretch.end - last.start
-        if joined_seconds <= max_seconds:
-            downtime_seconds = last.seconds + stretch.seconds
-            joined[-1] = Stretch(last.start, stretch.end, share=downtime_seconds / joined_seconds)
-        else:
-            joined.append(stretch)
-    if len(joined) > MAX_STRETCHES // 2:
-        return _condensed(joined, 2 * max_seconds)
-    return joined

@@ -4,13 +4,27 @@ A canary is a process that probes. A *reading* holds one second of its results f
 and an *observation* with the details of each failed probe.
 """
 
-from cfa.detectors.checks.alert import Failure, TargetKey
+import msgspec
+
+from cfa.detectors.checks.target import TargetKey
 from fivenines_core.model.subject import Subject
 from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.steps import decode_steps
+
+
+class Failure(msgspec.Struct, frozen=True):
+    """One failed probe, which took ``seconds``. ``is_planned`` is true for a scheduled probe, false for a retry."""
+
+    target: TargetKey
+    location: str
+    is_planned: bool
+    is_wrong_response: bool
+    phase: str | None
+    example: FailureExample
+    seconds: float = 0.0
 
 
 def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[Failure]:

@@ -7,12 +7,10 @@ had a short outage in the last 30 days may also get a longer ``page_after`` (:mo
 
 import msgspec
 
+from fivenines_core.model.page_after import DOWNTIME_WINDOW_SECONDS, SHORT_OUTAGE_SECONDS
 from fivenines_core.wire.incident import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-DOWNTIME_WINDOW_SECONDS = 600.0
-"""Outages within this time add up towards ``page_after``."""
-SHORT_OUTAGE_SECONDS = 120.0
 SHORT_OUTAGE_MEMORY_SECONDS = 30 * 86_400.0
 KEPT_ANNOUNCED = 8
 """How many *announced* outages are remembered. Every outage that is not a blip counts as announced."""

@@ -12,17 +12,15 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from cfa.detectors.checks.alert import NO_ADDRESS, TargetKey
-from cfa.detectors.checks.target import Target
-from cfa.detectors.checks.vote import GRACE_SECONDS, Timing, Vote
-from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
+from cfa.config.policy import GRACE_SECONDS
+from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
+from cfa.detectors.checks.vote import Timing, Vote
+from fivenines_core.model.inventory import UNLISTED_CHECK, MonitoredCheck, MonitoredService
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.placement import IsGone
 from fivenines_core.model.subject import Subject
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-UNLISTED_CHECK = MonitoredCheck(id="", interval_seconds=60.0, timeout_seconds=60.0)
-"""The timing assumed for a check that a canary runs although the alarm engine's configuration does not list it."""
 ROUNDS_UNTIL_RETIRED = 3
 """An address is *retired*, no longer in use, once its check has gone round its other addresses this many times."""
 

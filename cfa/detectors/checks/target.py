@@ -6,13 +6,33 @@ failed twice in a row. It comes up again only through good results: silence chan
 """
 
 from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple, Self
 
 import msgspec
 
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.vote import Timing, Vote
+from fivenines_core.model.subject import Subject
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import CutOff
+
+NO_ADDRESS = ""
+"""The placeholder for a result without an address.
+
+A check with a single address gives none in its results. For a check with several, only a failed DNS lookup has none.
+"""
+
+
+class TargetKey(NamedTuple):
+    """The name of a *target*: one check at one address."""
+
+    check: str
+    address: str
+
+    @classmethod
+    def of(cls, subject: Subject) -> Self:
+        """Return the target that a result is about."""
+        return cls(subject.check, subject.address or NO_ADDRESS)
 
 
 class Target(msgspec.Struct, array_like=True):

@@ -15,12 +15,10 @@ from math import floor
 
 import msgspec
 
+from cfa.config.policy import GRACE_SECONDS
 from cfa.detectors.checks.attendance import RECONNECT_SECONDS, Attendance
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
-
-GRACE_SECONDS = 3.0
-"""The time that a result may take from the end of its probe to the alarm engine."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +61,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     resumed_at: Timestamp = NEVER
     """The end of the latest gap in the results.
 
-    :mod:`cfa.detectors.checks.results` records the gap here and in ``paused_at``. :mod:`cfa.detectors.checks.late`
+    :mod:`cfa.detectors.checks.results` records the gap here and in ``paused_at``. :mod:`cfa.alerts.late`
     reads both, to tell whether this location was watching at the time of a result that arrives late.
     """
     hosts: "dict[str, Vote] | None" = None

@@ -3,24 +3,21 @@
 A *target* is one check at one address. A *location* is a place from which canaries probe, and its *vote* is its latest
 result for a target. The votes are counted to decide whether the target is down.
 
-An alert is of one of three kinds: ``outage`` (the service is down or fails often), ``chronic`` (a low failure rate that
-lasts) or ``location`` (one location cannot reach the service). Each service has a monitor
-(:mod:`cfa.detectors.checks.monitor`), whose rules open and end these alerts with the help of :class:`ServiceVotes`.
+The rules of :mod:`cfa.alerts.monitor` read :class:`ServiceVotes` to open and end the service's alerts.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 import msgspec
 
-from cfa.config.policy import BACKFILL_SECONDS
-from cfa.detectors.checks.alert import Alert, AlertKind, Failure, TargetKey
+from cfa.config.policy import BACKFILL_SECONDS, GRACE_SECONDS
 from cfa.detectors.checks.attendance import Attendance
+from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.history import OutageHistory
 from cfa.detectors.checks.rates import SPANS
-from cfa.detectors.checks.results import UNLISTED_CHECK, CheckResults, FailureEffect, ServiceResults
-from cfa.detectors.checks.target import Target, locations_needed
-from cfa.detectors.checks.vote import GRACE_SECONDS
+from cfa.detectors.checks.results import CheckResults, FailureEffect, ServiceResults
+from cfa.detectors.checks.target import Target, TargetKey
 from cfa.incidents.removal import IN_FLIGHT_SECONDS
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
@@ -33,11 +30,6 @@ KEPT_RECENT_FAILURES = 32
 """So many of a service's latest failures are always kept."""
 MAX_RECENT_FAILURES = 512
 """The limit for those together with the earlier ones that a partial failure may still have to count."""
-MAX_SAMPLE_SECONDS = 300.0
-"""The most downtime that one failed probe stands for, unless all of the service's checks run less often than this.
-
-Otherwise one failure of a daily check would count as a day of downtime, although the frequent checks succeeded.
-"""
 
 
 @dataclass(slots=True)
@@ -77,13 +69,9 @@ class VotesState(msgspec.Struct, array_like=True):
 
 
 class ServiceVotes:
-    """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting.
+    """The evidence about one service. ``suspects`` are the targets with recent failures; only they need counting."""
 
-    ``late_downtime`` holds past outages that became known through late results and need no notification.
-    :mod:`cfa.detectors.checks.late` adds them, and the detector takes them out to record their downtime.
-    """
-
-    __slots__ = ("environment", "history", "late_downtime", "recent_failures", "results", "service", "suspects")
+    __slots__ = ("environment", "history", "recent_failures", "results", "service", "suspects")
 
     def __init__(self, service: MonitoredService, environment: Environment, state: VotesState) -> None:
         self.service = service
@@ -92,7 +80,6 @@ class ServiceVotes:
         self.history = state.history
         self.recent_failures = state.recent_failures
         self.suspects = self.targets(state.suspects)
-        self.late_downtime: list[Alert] = []
 
     def stored(self) -> VotesState:
         """Return the state to store in a snapshot."""
@@ -175,78 +162,6 @@ class ServiceVotes:
             return True
         is_next_result_due = now - failed_at > timing.overdue_seconds
         return not is_next_result_due and all(attendance.is_caught_up(location) for location in failing)
-
-    # --- Alerts ---
-
-    def new_alert(self, kind: AlertKind, started_at: float, location: str = "") -> Alert:
-        """Return a new alert whose counts include the recent failures since ``started_at``.
-
-        If a ``location`` is given, only the failures seen from there are counted.
-        """
-        severity: Severity = "page" if kind == "outage" else "ticket"
-        alert = Alert(service=self.service.name, kind=kind, started_at=started_at, location=location, severity=severity)
-        # An outage starts when the last location of the quorum fails. The others' failures come a moment earlier.
-        counted_from = started_at - 1.0
-        for failure in self.recent_failures:
-            is_own = not location or failure.location == location
-            if is_own and failure.example.at >= counted_from:
-                alert.counts.add_failure(failure)
-        return alert
-
-    def add_target(self, alert: Alert, key: TargetKey) -> None:
-        """Add a target to an alert's list of failing targets."""
-        if key in alert.targets:
-            return
-        target = self.results.get(key)
-        # The alert's downtime is recorded under the check, address and zone that all of its targets have in common.
-        alert.downtime.widen_scope(key.check, key.address, target.zone if target else None)
-        self.set_targets(alert, [*alert.targets, key])
-
-    def sample(self, alert: Alert, failures: Iterable[Failure]) -> None:
-        """Estimate the downtime of an alert in which only some probes fail, by adding these failures to it.
-
-        Each failure stands for the time until the next probe: 60 s for a check that runs once a minute, or 30 s if
-        that check has two addresses. Only planned probes count, those on the regular schedule; retries do not.
-        """
-        shortest_interval = min((check.interval_seconds for check in self.service.checks.values()), default=0.0)
-        max_seconds = max(shortest_interval, MAX_SAMPLE_SECONDS)
-        for failure in failures:
-            target = self.results.get(failure.target)
-            if not failure.is_planned or target is None or failure.example.at < alert.started_at:
-                continue
-            check = self.service.checks.get(failure.target.check, UNLISTED_CHECK)
-            seconds = min(check.interval_seconds, max_seconds) / check.address_count
-            quorum = locations_needed(target.voters, self.service.quorum)
-            # These seconds become downtime only as far as ``quorum`` locations have seen as much.
-            alert.downtime.sample(failure.target.check, failure.location, failure.example.at, seconds, quorum)
-
-    def set_targets(self, alert: Alert, keys: list[TargetKey]) -> None:
-        """Replace an alert's failing targets, unless none would be left."""
-        if not keys or keys == alert.targets:
-            return
-        alert.targets = keys
-        # Computing the scope is costly, so an alert that has not fired yet keeps its first scope until it fires.
-        if alert.has_fired or not alert.scope:
-            self.update_scope(alert)
-
-    def update_scope(self, alert: Alert) -> None:
-        """Set an alert's scope: the narrowest address, check, zone or service that holds its failing targets.
-
-        The scope of a ``location`` alert is that location, under the key ``observer_zone``.
-        """
-        if alert.kind == "location":
-            alert.scope = {"observer_zone": alert.location}
-            return
-        failing = set(alert.targets)
-        # Targets whose first failure is not yet confirmed count too, or a total outage would first page for one address.
-        if alert.kind == "outage":
-            failing |= {key for key, target in self.suspects.items() if target.is_undecided}
-        alert.scope = self.results.scope_of(failing)
-
-    def fire(self, alert: Alert, reason: str) -> None:
-        """Make an alert notify."""
-        alert.fire(reason)
-        self.update_scope(alert)
 
     # --- Forgetting ---
 

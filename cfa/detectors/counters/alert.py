@@ -16,20 +16,14 @@ from typing import Any
 import msgspec
 import numpy as np
 
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
-from cfa.detectors.counters.policy import (
-    HOUR,
-    MIN_CONFIRMING_FAILURES,
-    MIN_CONFIRMING_FRACTION,
-    QUIET_SECONDS,
-    RECENT_SECONDS,
-    SEGMENTS,
-    TICK_SECONDS,
-)
-from cfa.detectors.counters.recovery import last_episode_start
+from cfa.detectors.counters.policy import HOUR, RECENT_SECONDS, SEGMENTS
 from cfa.detectors.counters.rowsets import distinct, minus, union
 from cfa.incidents.incident import Incident
+from cfa.statistics.change_point import change_point
+from cfa.statistics.count_evidence import Rows
+from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION, TICK_SECONDS
+from cfa.statistics.count_recovery import QUIET_SECONDS, last_episode_start
 from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
@@ -248,21 +242,6 @@ def _totals(counter_set: CounterSet, rows: Rows, first: float, last: float) -> t
     segments = 1 if (counter_set.at or 0) - first <= SEGMENTS[0].seconds else HOUR + 1
     slots = [slot for slot in counter_set.tables.rings.recent_slots(rows, segments) if first <= slot[0] <= last]
     return sum(bad for _, _, bad in slots), sum(good + bad for _, good, bad in slots)
-
-
-def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
-    """Return the index of the (good, bad) slot in which the failure most likely began.
-
-    That is the slot from which on the counts have the highest likelihood ratio against the ``allowed`` failure ratio.
-    """
-    if not slots:
-        return 0
-    good, bad = (np.cumsum(np.array([slot[k] for slot in slots], np.float64)[::-1])[::-1] for k in (0, 1))
-    n = np.maximum(good + bad, 1.0)
-    ratio = np.clip(bad / n, 1e-12, 1 - 1e-12)
-    nats = bad * np.log(ratio / allowed) + good * np.log((1 - ratio) / (1 - allowed))
-    nats = np.where((bad > 0) & (ratio > allowed), nats, -np.inf)
-    return int(np.argmax(nats)) if np.isfinite(nats).any() else len(slots) - 1
 
 
 def serialize_alert(alert: CounterAlert) -> dict[str, Any]:

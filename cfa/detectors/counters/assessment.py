@@ -18,10 +18,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import VERDICT_ALPHA
-from cfa.detectors.counters.columns import Counts, Rows
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.detectors.counters.rings import BAD, GOOD, SegmentedWindows
 from cfa.statistics.beta import log_factorial
+from cfa.statistics.count_evidence import Counts, Rows
 from cfa.statistics.objective import Verdict
 
 CHUNK = 16_384

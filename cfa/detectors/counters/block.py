@@ -19,11 +19,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.detectors.counters.assessment import WindowAssessment
-from cfa.detectors.counters.columns import Counts, Rows
-from cfa.detectors.counters.evidence import BulkSequentialTest, log_threshold
-from cfa.detectors.counters.policy import FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS, TICK_SECONDS
+from cfa.detectors.counters.policy import FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD, SegmentedWindows
 from cfa.detectors.counters.rowsets import minus, union
+from cfa.statistics.count_evidence import BulkSequentialTest, Counts, Rows, log_threshold
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.packing import pack, unpack
 
 MAX_UPDATES_PER_TICK = 100_000

@@ -13,8 +13,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-Counts = NDArray[np.int64]
-Rows = NDArray[np.int64]
+from cfa.statistics.count_evidence import Counts, Rows
+
 _WIDTHS: tuple[tuple[type[np.unsignedinteger[Any]], int], ...] = ((np.uint8, 1), (np.uint16, 2), (np.uint32, 4))
 EXCEPTION_BYTES = 12
 

@@ -23,11 +23,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.detectors.counters.block import RowBlock, RowEvidence, SlotCounts, sum_slots
-from cfa.detectors.counters.columns import Counts, Rows
-from cfa.detectors.counters.evidence import significant_mask
-from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, GOOD, KINDS
 from cfa.detectors.counters.table_index import VANTAGES, TableIndex
+from cfa.statistics.count_evidence import Counts, Rows, significant_mask
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import KIND_OF

@@ -21,7 +21,6 @@ from collections.abc import Callable
 import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext, default_context
 from cfa.detectors.counters.policy import (
@@ -37,6 +36,7 @@ from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
+from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.model.subject import service_of
 

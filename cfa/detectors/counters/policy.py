@@ -3,15 +3,14 @@
 Reads and writes are counted separately. A *row* holds the counts of one table's reads or of its writes.
 
 Each row has an *e-value*, a score that grows when the row fails more often than its objective allows. At 1 or above,
-the failures are considered more than chance. :mod:`cfa.detectors.counters.evidence` computes this score.
-
-Values marked [alarms] come from simulating that test together with the conditions for paging and closing.
+the failures are considered more than chance. :mod:`cfa.statistics.count_evidence` computes this score.
 """
 
 from dataclasses import dataclass
 
-TICK_SECONDS = 10
-"""The length of a tick: counts are collected for this long and then evaluated together."""
+from cfa.statistics.count_policy import (
+    TICK_SECONDS,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,11 +44,6 @@ HOUR = [segment.name for segment in SEGMENTS].index("1h")
 FRESH_SECONDS = 60
 """Counts older than this go into the windows but are not evidence, so that past failures page nobody."""
 
-UNORDERED_FACTORS: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
-"""The factors by which one failure multiplies the evidence, in the tests that ignore the order of requests.
-
-Each must be below 1 / :data:`cfa.config.policy.CLUSTERING`.
-"""
 
 HOT_LOG_E = -16.0
 """Rows whose log e-value exceeds this are "hot" and are updated at every tick.
@@ -58,21 +52,12 @@ One row alone needs an e-value of 1 to be significant, but n rows that fail toge
 therefore be low enough for two million rows failing together, and ln(1 / 2 million) is −14.5.
 """
 
-MIN_UPDATE_RATE = 1.0
-"""The minimum updates per second assumed when a row's alarm threshold is computed.
-
-The threshold grows with the request rate. Without this minimum, a row that starts quietly would get too low a
-threshold.
-"""
-
 
 SUSTAINED_SECONDS = 3 * TICK_SECONDS
 """The time for which a failure must last before it becomes an incident.
 
 This keeps a leader fail-over from opening one. A fail-over heals itself in 3 to 5 s, but may show in two ticks.
 """
-TICKET_SECONDS = 60.0
-"""The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
 SERVICE_PAGE_RATIO = 0.1
 """The service-wide failure ratio that pages regardless of the budget; narrower scopes use ``PAGE_FAILURE_RATIO``."""
 
@@ -85,28 +70,10 @@ MAX_SEPARATE_TABLES = 3
 GROUP_TABLE_FRACTION = 0.9
 """The fraction of the failing tables that must belong to one group for the incident to name that group."""
 
-CLEAR_CONFIDENCE = 0.01
-"""An incident is over once its recent counts would be this improbable if the table were still failing. [alarms]
-
-"Still failing" means failing at a ratio called p_clear, which the next two constants define.
-"""
-CLEAR_FRACTION = 0.1
-"""The ratio p_clear as a fraction of the incident's failure ratio."""
-CLEAR_FLOOR = 0.01
-"""The lower limit of p_clear, unless the incident's failure ratio is itself lower. [alarms]"""
-QUIET_SECONDS: tuple[float, ...] = (20.0, 30.0, 60.0, 120.0)
-"""The quiet time needed to close, which grows each time the failure returns soon after closing."""
-VANISHED_SECONDS = 300.0
-"""An incident closes after this long without any request, because nothing more can be learned."""
-PAUSES_VANISHED = 5
-"""With sparse traffic, the time without requests must also be this many times the average gap between requests."""
 RETURN_SECONDS = 300.0
 """A scope that fails again within this time after closing counts as a return."""
 RECENT_SECONDS = 60
 """The period whose counts show that a long, mild failure has become worse than its cause explains."""
-MIN_CONFIRMING_FAILURES = 3
-MIN_CONFIRMING_FRACTION = 0.25
-"""The other vantage sees a failure too if it counts that many failures, at this fraction of the failure ratio or more."""
 REFRESH_SECONDS = 60.0
 """The interval at which an open incident's statistics are recorded again."""
 MAX_TABLES_NAMED = 50

@@ -29,7 +29,6 @@ from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext, details_of
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.detectors.counters.older_releases import InheritedIncidents, StoredInheritance
-from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
@@ -37,6 +36,7 @@ from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import with_details
 from cfa.incidents.triage import Triage
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import KIND_OF, sum_by_kind

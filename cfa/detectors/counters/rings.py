@@ -22,8 +22,9 @@ from typing import Any
 
 import numpy as np
 
-from cfa.detectors.counters.columns import Counts, PackedColumn, Rows, merge_columns, pack
+from cfa.detectors.counters.columns import PackedColumn, merge_columns, pack
 from cfa.detectors.counters.policy import SEGMENTS
+from cfa.statistics.count_evidence import Counts, Rows
 from cfa.statistics.packing import pack as pack_array
 from cfa.statistics.packing import unpack
 

@@ -5,7 +5,7 @@ For a million rows they take milliseconds, where ``numpy.unique`` takes seconds.
 
 import numpy as np
 
-from cfa.detectors.counters.columns import Rows
+from cfa.statistics.count_evidence import Rows
 
 
 def distinct(ascending: Rows) -> Rows:

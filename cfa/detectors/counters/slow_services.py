@@ -11,14 +11,15 @@ from collections.abc import Callable
 import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.policy import QUIET_SECONDS, SUSTAINED_SECONDS
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS
 from cfa.detectors.counters.slow_places import SlowPlaces
 from cfa.detectors.counters.tracker import AlertTracker, severity_of
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
+from cfa.statistics.count_evidence import Rows
+from cfa.statistics.count_recovery import QUIET_SECONDS
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.incident import Severity
 

@@ -9,10 +9,11 @@ from collections.abc import Iterable
 import numpy as np
 
 from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.policy import MIN_CONFIRMING_FAILURES, SUSTAINED_SECONDS, TICKET_SECONDS
+from cfa.detectors.counters.policy import SUSTAINED_SECONDS
 from cfa.detectors.counters.rings import BAD, GOOD
+from cfa.statistics.count_evidence import Rows
+from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, TICKET_SECONDS
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.subject import service_of
 

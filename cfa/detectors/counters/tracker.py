@@ -13,25 +13,23 @@ import numpy as np
 
 from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
 from cfa.detectors.counters.alert import CounterAlert, deserialize_alert, serialize_alert
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext, default_context, details_of
 from cfa.detectors.counters.policy import (
     MAX_CLOSED_KEPT,
-    PAUSES_VANISHED,
     REFRESH_SECONDS,
     RETURN_SECONDS,
     SERVICE_PAGE_RATIO,
     SUSTAINED_SECONDS,
-    TICKET_SECONDS,
-    VANISHED_SECONDS,
 )
-from cfa.detectors.counters.recovery import close_reason, is_quiet_tick
 from cfa.detectors.counters.rowsets import within
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
+from cfa.statistics.count_evidence import Rows
+from cfa.statistics.count_policy import PAUSES_VANISHED, TICKET_SECONDS, VANISHED_SECONDS
+from cfa.statistics.count_recovery import close_reason, is_quiet_tick
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.incident import Severity

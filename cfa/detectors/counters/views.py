@@ -13,11 +13,11 @@ from numpy.typing import NDArray
 
 from cfa.detectors.counters.assessment import top_rows
 from cfa.detectors.counters.block import RowBlock
-from cfa.detectors.counters.columns import Rows
 from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
 from cfa.detectors.counters.policy import SEGMENTS, SUSTAINED_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
+from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, verdict
 from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds

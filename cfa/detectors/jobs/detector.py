@@ -23,6 +23,7 @@ from cfa.incidents.lifecycle import (
     reopen_incident,
     with_details,
 )
+from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.incidents.source import Source
 from cfa.incidents.triage import Triage
@@ -32,7 +33,6 @@ from fivenines_core.wire.incident import BlastRadius, FailureExample, JobRuns, R
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
-RECOVERED = "recovered"
 NEXT_RUN_SECONDS = 3_600.0
 """A page that was held back waits for the job's next run only if that is due within this time."""
 _SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started and did not finish"}

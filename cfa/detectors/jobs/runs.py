@@ -4,14 +4,11 @@ from typing import TypeVar
 
 import msgspec
 
-from fivenines_core.wire.ping import Ping
+from fivenines_core.wire.ping import MAX_RUNS, NO_ID, Ping
 
 T = TypeVar("T")
 
 MISSED, NEVER_PINGED, FAILED, UNFINISHED = "job_missed", "job_never_pinged", "job_failed", "job_unfinished"
-NO_ID = ""
-"""The id of the run whose pings have none. Such runs cannot be told apart, so a start replaces the previous one."""
-MAX_RUNS = 100
 LATE_START_SECONDS = 600.0
 """A start that arrives this soon after the end of its run was delayed or repeated on the way."""
 HUNG_SECONDS = 600.0

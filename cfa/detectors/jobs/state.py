@@ -13,21 +13,19 @@ from cfa.detectors.jobs.runs import (
     END_MAY_BE_LOST,
     FAILED,
     LATE_START_SECONDS,
-    MAX_RUNS,
     MISSED,
     NEVER_PINGED,
-    NO_ID,
     TOO_MANY_RUNS,
     JobFailure,
     Run,
     Runs,
 )
-from cfa.detectors.jobs.tally import HALF_DAY_SECONDS, RunTally
+from cfa.uptime.run_tally import HALF_DAY_SECONDS, RunTally
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
 from fivenines_core.wire.api_services import JobStatus
 from fivenines_core.wire.incident import Span
-from fivenines_core.wire.ping import HOLD_SECONDS, Ping
+from fivenines_core.wire.ping import HOLD_SECONDS, MAX_RUNS, NO_ID, Ping
 
 MAX_EXCUSED_PERIODS = 2.0
 """Beats are no longer excused once fivenines has listened in vain for this many periods in total.

@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping
 
-from cfa.detectors.checks.traffic_report import WHOLE
-from cfa.detectors.counters.policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
-from cfa.detectors.traffic.downtime import SAME_FAULT_FACTOR
+from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
+from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
 
 MAX_WORST_PARTS = 3

@@ -1,27 +1,24 @@
-"""Pass the counts of each service to its traffic, and its findings to its alert and the uptime record (pure).
+"""Pass the counts of each service to its traffic, and return what it finds at each tick (pure).
 
 Each service has its own test and its own fault barrier, so nothing about one delays the page of another.
 """
 
-from collections.abc import Callable
 from dataclasses import replace
 from http import HTTPStatus
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.checks.detector import CheckDetector
-from cfa.detectors.checks.record import RecordedOutage
-from cfa.detectors.checks.traffic_report import WHOLE, TrafficReport
-from cfa.detectors.counters.policy import TICK_SECONDS
-from cfa.detectors.traffic.older_releases import without_paged_failures
-from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
+from cfa.detectors.traffic.report import WHOLE, KnownOfService, TrafficReport
+from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
-from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.spans import Span
+from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
@@ -42,22 +39,31 @@ class _StoredState(msgspec.Struct):
     """The services whose clients count single attempts. Counts of whole calls would repeat those."""
 
 
-class TrafficDetector:
-    """The traffic of all services. ``checks`` has their alerts, and the uptime record.
+class ReadTime(NamedTuple):
+    """A time for which a service's servers or clients could be read."""
 
-    ``paged_before_upgrade`` returns the incident that an older release has open for a part, if there is one.
-    """
+    service: str
+    since: float
+    until: float
+
+
+class TrafficDetector:
+    """The traffic of all services. Its findings are a report for the alert, and outages for the uptime record."""
 
     stored_type = _StoredState
 
-    def __init__(
-        self, config: CfaConfig, checks: CheckDetector, paged_before_upgrade: Callable[[str], Incident | None]
-    ) -> None:
+    def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
         self._inventory = config.inventory
         self._false_pages_per_year = config.false_pages_each
-        self._checks = checks
-        self._paged_before_upgrade = paged_before_upgrade
+        self._faults = faults
         self._state = _StoredState()
+        self._outages: list[RecordedOutage] = []
+        """The outages that have changed. They wait here, so that an exception later in the tick loses none."""
+
+    @property
+    def services(self) -> list[str]:
+        """The services whose traffic is followed."""
+        return list(self._state.services)
 
     def _traffic(self, service: str) -> ServiceTraffic:
         if service not in self._state.services:
@@ -66,10 +72,12 @@ class TrafficDetector:
 
     # --- Counts ---
 
-    def ingest(self, entry: FeedEntry, at: float) -> None:
-        """Take the counts, the states of the scraped targets and our own probes from an entry."""
+    def ingest(self, entry: FeedEntry, at: float) -> list[ReadTime]:
+        """Take in an entry's counts, states of scraped targets and own probes. Return the times that it has read."""
+        read_times = []
         for target in entry.targets:
-            self._record_scrape(target, at)
+            if read_time := self._record_scrape(target, at):
+                read_times.append(read_time)
         by_part = list(entry.by_part)
         for reading in entry.readings:
             if reading.series.vantage is Vantage.CANARY:
@@ -78,8 +86,16 @@ class TrafficDetector:
                 by_part.append(_as_single_part(service, reading))
         for parts in by_part:
             service = parts.series.table
-            if self._inventory.has_traffic_alert(service):
-                self._checks.faults.run(f"service {service}", self._count, service, parts, at)
+            if not self._inventory.has_traffic_alert(service):
+                continue
+            if _source_of(parts) == "clients" and parts.series.level is Level.ATTEMPT:
+                self._state.with_attempts.add(service)
+            if parts.series.level is Level.CALL and service in self._state.with_attempts:
+                continue
+            covered = _covered_by(parts, at)
+            read_times.append(ReadTime(service, *covered))
+            self._faults.run(f"service {service}", self._count, service, parts, covered, at)
+        return read_times
 
     def overflowing_sources(self, service: str, now: float) -> list[TrafficSource]:
         """Return the sources of a service that have of late counted parts as ``other``, because of ``parts_max``."""
@@ -94,18 +110,19 @@ class TrafficDetector:
         """Return the failures of all services that go on, but are not on record yet."""
         return [outage for traffic in self._state.services.values() for outage in traffic.pending_outages()]
 
-    def _record_scrape(self, target: TargetState, at: float) -> None:
+    def _record_scrape(self, target: TargetState, at: float) -> ReadTime | None:
         service = owner_of(target.target)
         source = _SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):
-            return
+            return None
         # A large service's latencies are a query of their own, which says nothing about its counts.
         if target.target.endswith("/durations"):
-            return
+            return None
         hosts = self._traffic(service).source(source).hosts
         hosts.record_scrape(_host_name(target.target, service), at, is_read=target.up)
-        if target.up:
-            self._checks.recorder.record_traffic(service, float(int(at)), float(int(at) + 1))
+        if not target.up:
+            return None
+        return ReadTime(service, float(int(at)), float(int(at) + 1))
 
     def _record_probes(self, reading: Reading) -> None:
         traffic = self._state.services.get(reading.series.table)
@@ -121,21 +138,11 @@ class TrafficDetector:
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
         traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
 
-    def _count(self, service: str, parts: PartReadings, at: float) -> None:
+    def _count(self, service: str, parts: PartReadings, covered: Span, at: float) -> None:
         series = parts.series
-        name: TrafficSource = "servers" if series.vantage is Vantage.SERVER else "clients"
-        if name == "clients" and series.level is Level.ATTEMPT:
-            self._state.with_attempts.add(service)
-        if series.level is Level.CALL and service in self._state.with_attempts:
-            return
-
-        # The reporter's clock may be ahead, so a count from the future ends with the current second.
-        until = float(min(parts.at, int(at)) + 1)
-        covered = (until - parts.covered_seconds, until)
-        self._checks.recorder.record_traffic(service, *covered)
-
+        name = _source_of(parts)
         traffic = self._traffic(service)
-        counts = PartCounts.of(parts, covered)
+        counts = SampleCounts.of(parts, covered)
         if name == "servers":
             for part in traffic.probes.keys() & counts.requests.keys():
                 counts.take_off(part, traffic.probes[part])
@@ -147,6 +154,7 @@ class TrafficDetector:
         source.counts.add(covered, total.good, total.bad)
         if parts.has_overflowed:
             source.overflowed_at = at
+        _, until = covered
         if at - until <= FRESH_SECONDS:
             places: dict[Dimension, str] = {
                 "zone": series.zone,
@@ -157,60 +165,54 @@ class TrafficDetector:
 
     # --- Ticks ---
 
-    def evaluate(self, at: float) -> list[IncidentEvent]:
-        """Judge every service if a tick is due, and return the resulting incident events."""
+    def begin_tick(self, at: float) -> bool:
+        """Begin a tick if one is due, and return whether it was. Each service is then to be judged."""
         if at // TICK_SECONDS <= self._state.ticked_at // TICK_SECONDS:
-            return []
+            return False
         self._state.ticked_at = at
-        run = self._checks.faults.run
-        for service in list(self._state.services):
-            run(f"service {service}", self._tick, service, at)
-        # An outage is recorded with its incident, which a new alert gets only here.
-        events = self._checks.regroup(at)
-        for service in self._state.services:
-            run(f"service {service}", self._record, service)
-        return events
+        return True
 
-    def _tick(self, name: str, at: float) -> None:
+    def judge(self, name: str, known: KnownOfService, at: float) -> TrafficReport | None:
+        """Judge the counts that have arrived for a service. Return its failures, or None if it has none."""
         traffic = self._state.services[name]
-        monitor = self._checks.monitor(name)
-        if not self._inventory.has_traffic_alert(name):
-            if monitor.joint.alert:
-                monitor.close(monitor.joint.alert, NO_LONGER_WATCHED, at)
-            traffic.end_failures_found_by(at)
-            self._record(name)
-            del self._state.services[name]
-            return
-
         service = self._inventory.services[name]
-        have_some_ended = traffic.end_failures_found_by(monitor.joint.closed_at)
+        have_some_ended = traffic.end_failures_found_by(known.resolved_at)
         if have_some_ended and not traffic.has_failures:
             # What goes on after a resolve by hand is a new outage. A fault in ending the old one must not cost its page.
-            self._checks.faults.run(f"service {name}", self._record, name)
+            self.collect_outages(name, known.incident)
         traffic.tick(service, self._false_pages_per_year / len(self._state.services), at)
+        report = None
         if traffic.has_failures:
             # A fault in the measurement must not cost the page.
-            self._checks.faults.run(f"service {name}", self._measure, name, at)
-            self._report(name, traffic.report(service, at), at)
-        else:
-            monitor.follow_joint(at)  # a return is watched for ten minutes, also without any canary
+            self._outages += self._faults.run(f"service {name}", traffic.measure, name, known.totally_down, at)
+            report = traffic.report(service, at)
         for source in traffic.sources.values():
-            source.counts.condense(source.outage, at)
+            # Neither must a fault in tidying up.
+            self._faults.run(f"service {name}", source.counts.condense, source.outage, at)
+        return report
 
-    def _measure(self, name: str, at: float) -> None:
-        for outage in self._state.services[name].measure(name, self._checks.totally_down(name), at):
-            self._checks.recorder.record_outage(outage)
-
-    def _report(self, name: str, report: TrafficReport, at: float) -> None:
-        self._checks.follow_traffic(name, without_paged_failures(name, report, self._paged_before_upgrade), at)
+    def mark_reported(self, name: str, report: TrafficReport) -> None:
+        """Note that a report has been handed over. Until then, each tick reports the end of a failure again."""
         traffic = self._state.services[name]
         traffic.widen_scopes(name, report.description)
         traffic.end_failures(report)
 
-    def _record(self, name: str) -> None:
-        alert = self._checks.monitor(name).joint.alert
-        for outage in self._state.services[name].take_records(alert.incident_id if alert else None):
-            self._checks.recorder.record_outage(outage)
+    def forget(self, name: str, at: float) -> None:
+        """End the outages of a service that has been removed from the configuration, and forget it."""
+        traffic = self._state.services[name]
+        traffic.end_failures_found_by(at)
+        self._outages += traffic.take_records(incident=None)
+        del self._state.services[name]
+
+    def collect_outages(self, name: str, incident: str | None) -> None:
+        """Give a service's outages their ``incident``, and keep them for :meth:`take_outages`."""
+        self._outages += self._faults.run(f"service {name}", self._state.services[name].take_records, incident)
+
+    def take_outages(self) -> list[RecordedOutage]:
+        """Return the outages that have grown or ended since the last call."""
+        outages = self._outages
+        self._outages = []
+        return outages
 
     # --- Snapshots ---
 
@@ -221,6 +223,17 @@ class TrafficDetector:
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
         self._state = msgspec.convert(state, _StoredState)
+
+
+def _source_of(parts: PartReadings) -> TrafficSource:
+    return "servers" if parts.series.vantage is Vantage.SERVER else "clients"
+
+
+def _covered_by(parts: PartReadings, at: float) -> Span:
+    """Return the time that a count covers."""
+    # The reporter's clock may be ahead, so a count from the future ends with the current second.
+    until = float(min(parts.at, int(at)) + 1)
+    return until - parts.covered_seconds, until
 
 
 def _as_single_part(service: str, reading: Reading) -> PartReadings:

@@ -12,12 +12,12 @@ from cfa.config.policy import (
     PAGE_FAILURE_RATIO,
     TRAFFIC_WAIT_SECONDS,
 )
-from cfa.detectors.counters.policy import TICK_SECONDS, TICKET_SECONDS
-from cfa.detectors.counters.recovery import clear_ratio, shows_recovery
-from cfa.detectors.traffic.downtime import GAP_SECONDS
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.count_policy import TICK_SECONDS, TICKET_SECONDS
+from cfa.statistics.count_recovery import clear_ratio, shows_recovery
 from cfa.statistics.impact import IGNORED_BURST_SECONDS, RESPONSE_SECONDS, FailureTrend, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
+from cfa.uptime.counted_downtime import GAP_SECONDS
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
 

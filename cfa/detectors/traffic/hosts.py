@@ -3,9 +3,11 @@
 A *host* is a scraped target, or a client whose counts are pushed or come through Prometheus.
 """
 
+from math import inf
+
 import msgspec
 
-from cfa.detectors.counters.policy import TICK_SECONDS, VANISHED_SECONDS
+from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
 from cfa.statistics.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -54,3 +56,8 @@ class Hosts(msgspec.Struct, kw_only=True):
         next_sample_by = until + (until - since) + TICK_SECONDS
         has_lost_next_sample = host in self.unread_since and self.unread_since[host] <= next_sample_by
         return has_lost_next_sample or self.reported_at[host] <= until
+
+    def silent_since(self) -> float:
+        """Return when any of the hosts was last heard from, or if none ever was, when the first attempt failed."""
+        heard_at = max([self.read_at, *self.reported_at.values()])
+        return min(self.unread_since.values(), default=inf) if heard_at == NEVER else heard_at

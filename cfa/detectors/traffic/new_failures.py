@@ -8,9 +8,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cfa.detectors.counters.evidence import log_threshold, update_tests
 from cfa.detectors.traffic.part import WAITING_TALLIES, Limits, PartTraffic
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.count_evidence import log_threshold, update_tests
 
 MAX_FAILURES = 256
 """The limit on a source's open failures. As many again are kept free for parts that stand out."""

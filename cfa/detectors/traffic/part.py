@@ -4,10 +4,10 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.detectors.counters.alert import change_point
-from cfa.detectors.counters.evidence import SequentialTest
 from cfa.detectors.traffic.failure import MISSING_TO_END, QUIET_SECONDS, PartFailure
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.change_point import change_point
+from cfa.statistics.count_evidence import SequentialTest
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 ADD_UP_SECONDS = 120.0

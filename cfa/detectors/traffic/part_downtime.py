@@ -9,11 +9,11 @@ from itertools import pairwise
 
 import msgspec
 
-from cfa.detectors.checks.traffic_report import WHOLE
-from cfa.detectors.traffic.downtime import KnownTimes, MeasuredFailure, RecentCounts
 from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.tally import Tally
 from cfa.statistics.spans import Span, Stretch
+from cfa.uptime.counted_downtime import KnownTimes, MeasuredFailure, RecentCounts
 from fivenines_core.wire.marks import Timestamp
 
 MAX_NAMED_PARTS = 1_000

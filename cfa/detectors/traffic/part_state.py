@@ -3,13 +3,13 @@
 from itertools import takewhile
 from typing import Literal
 
-from cfa.detectors.checks.traffic_report import WHOLE
-from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.detectors.traffic.describe import is_general_failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
 from cfa.detectors.traffic.part import PartTraffic
+from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.source import SourceTraffic
+from cfa.statistics.count_policy import VANISHED_SECONDS
 from fivenines_core.wire.marks import NEVER
 
 PartFault = Literal["failing", "degraded", "unknown"]

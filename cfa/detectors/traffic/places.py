@@ -7,12 +7,12 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.config.policy import LONE_CLIENT_SHARE
-from cfa.detectors.checks.traffic_report import NEGLIGIBLE, Spread
-from cfa.detectors.counters.policy import TICK_SECONDS
-from cfa.detectors.traffic.downtime import RecentCounts
-from cfa.detectors.traffic.part_counts import PartCounts
+from cfa.detectors.traffic.report import NEGLIGIBLE, Spread
+from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Verdict, verdict
+from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import OTHER
 
@@ -52,7 +52,7 @@ class Places(msgspec.Struct):
     failing_hosts: list[str] = []
     """The hosts that have counted a part of the failures that matters."""
 
-    def add(self, places: Mapping[Dimension, str], counts: PartCounts) -> None:
+    def add(self, places: Mapping[Dimension, str], counts: SampleCounts) -> None:
         """Add the counts of one sample. ``places`` has its place in each dimension but the part."""
         arriving = self.arriving
         whole = counts.total()

@@ -5,19 +5,20 @@ from collections.abc import Iterator, Sequence
 import msgspec
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.detectors.checks.record import RecordedOutage
-from cfa.detectors.checks.traffic_report import TrafficFailure, TrafficReport
-from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.traffic.describe import describe, failing_parts
-from cfa.detectors.traffic.downtime import KEPT_SECONDS, KnownTimes, TrafficOutage
 from cfa.detectors.traffic.lone_client import LoneClient
+from cfa.detectors.traffic.outage import TrafficOutage
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.part import Limits
 from cfa.detectors.traffic.part_downtime import NamedParts
+from cfa.detectors.traffic.report import TrafficFailure, TrafficReport
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.spread import spreads_of
 from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.spans import Span, Stretch
+from cfa.uptime.counted_downtime import KEPT_SECONDS, KnownTimes
+from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.wire.traffic import OTHER, UNSPLIT, FailingTraffic, TrafficSource

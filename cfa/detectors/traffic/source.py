@@ -4,20 +4,21 @@ from collections.abc import Mapping
 
 import msgspec
 
-from cfa.detectors.checks.alert import RECOVERED
-from cfa.detectors.checks.traffic_report import WHOLE
-from cfa.detectors.counters.policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
-from cfa.detectors.traffic.downtime import RecentCounts, TrafficOutage
 from cfa.detectors.traffic.failure import PartFailure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
 from cfa.detectors.traffic.new_failures import open_worst_failures, proven_to_fail
+from cfa.detectors.traffic.outage import TrafficOutage
 from cfa.detectors.traffic.part import Limits, PartTraffic
-from cfa.detectors.traffic.part_counts import PartCounts
 from cfa.detectors.traffic.places import Dimension, Places
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.tally import Tally, total
+from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_RECENT_RESULTS
+from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.spans import Stretch
+from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
@@ -73,7 +74,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         if now - self.split_at <= RELABEL_SECONDS and WHOLE in self.failures:
             self.parts = {WHOLE: self.parts[WHOLE]}
 
-    def add(self, places: Mapping[Dimension, str], counts: PartCounts) -> None:
+    def add(self, places: Mapping[Dimension, str], counts: SampleCounts) -> None:
         """Add the counts of one sample to their parts and to the whole."""
         whole = counts.total()
         self.places.add(places, counts)

@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping
 
-from cfa.detectors.checks.traffic_report import Spread
-from cfa.detectors.traffic.downtime import SAME_FAULT_FACTOR
+from cfa.detectors.traffic.report import Spread
 from cfa.detectors.traffic.source import SourceTraffic
+from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from fivenines_core.wire.traffic import TrafficSource
 
 LATEST_SECONDS = 25.0

@@ -7,17 +7,17 @@ adds only the updates that were addressed to the part.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 
-from cfa.parts.book import PartBook
-from cfa.parts.counts import PartCounts
 from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.figures.downtime import least_budget_first
 from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
-from cfa.services.book import UptimeBook
-from cfa.services.uptime import DowntimeRow
 from cfa.statistics.spans import clip
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.part_book import PartBook
+from cfa.uptime.timeline import DowntimeRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of, part_of
 

@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from math import ceil
 
 from cfa.reports.model.sources import SourceHistory
-from cfa.services.book import UptimeBook
 from cfa.services.history import uptime_by_step
-from cfa.services.sources import sources_of
 from cfa.statistics.spans import clip
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.sources import sources_of
 
 STEP_SECONDS = (10, 60, 300, 900, 3_600, 14_400, 86_400)
 MAX_STEPS = 200

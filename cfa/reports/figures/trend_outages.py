@@ -9,11 +9,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 from statistics import median
 
-from cfa.detectors.checks.history import DOWNTIME_WINDOW_SECONDS, SHORT_OUTAGE_SECONDS
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.trend_model import BlipCost, Durations, PageAfterAdvice, ResponseTimes
 from fivenines_core.model.inventory import BUDGET_SECONDS, MonitoredService
-from fivenines_core.model.page_after import page_after
+from fivenines_core.model.page_after import DOWNTIME_WINDOW_SECONDS, SHORT_OUTAGE_SECONDS, page_after
 
 ROUND_WAITS = (5.0, 10.0, 15.0, 20.0, 30.0, 45.0, 60.0, 90.0, SHORT_OUTAGE_SECONDS)
 SAME_OUTAGE_SECONDS = 2 * ROUND_WAITS[-1]

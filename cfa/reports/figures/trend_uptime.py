@@ -12,8 +12,8 @@ from cfa.reports.figures.budget_forecast import forecast_budget
 from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.period import Period
 from cfa.reports.model.trend_model import BlipCost, ServiceTrend
-from cfa.services.book import UptimeBook
-from cfa.services.uptime import Uptime
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import interval_of
 

@@ -13,8 +13,8 @@ from cfa.reports.figures.trend_outages import OutageTrends
 from cfa.reports.figures.trend_uptime import with_uptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
-from cfa.services.book import UptimeBook
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.uptime.book import UptimeBook
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
 MIN_RECURRING_WEEKS = 3

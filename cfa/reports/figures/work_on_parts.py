@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from cfa.reports.model.report import Downtime, Report
-from cfa.services.book import UptimeBook
-from cfa.services.uptime import DowntimeRow
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.timeline import DowntimeRow
 
 
 def without_work_on_parts(report: Report, book: UptimeBook) -> Report:

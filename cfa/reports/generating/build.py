@@ -37,8 +37,8 @@ from cfa.reports.model.sla import (
     verdict,
 )
 from cfa.reports.rendering.layout import counts_requests
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.budget import full_budgets
+from cfa.uptime.book import UptimeBook, UptimeRecord
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow

@@ -36,9 +36,9 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
+from cfa.uptime.book import UptimeBook, UptimeRecord
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.counts import OUTCOMES

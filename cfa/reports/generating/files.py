@@ -16,7 +16,7 @@ from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.page import render
 from cfa.reports.rendering.sheets import write_csv, write_parquet, write_xlsx
-from cfa.services.book import UptimeRecord
+from cfa.uptime.book import UptimeRecord
 from fivenines_core.io.http_client import http_session
 
 REPORT_TIMEOUT_SECONDS = 900.0

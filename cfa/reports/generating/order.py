@@ -11,9 +11,9 @@ from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.services.book import UptimeRecord
 from cfa.services.ledgers import LedgerSource
 from cfa.state.database import StateStore
+from cfa.uptime.book import UptimeRecord
 from fivenines_core.wire.totals import Totals
 
 ReadRecord = Callable[[float], Awaitable[UptimeRecord]]

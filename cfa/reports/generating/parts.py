@@ -8,17 +8,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from math import ceil
 
-from cfa.parts.book import divided_services, part_uptimes
-from cfa.parts.counts import PartCounts
 from cfa.parts.reading import add_part_counts, read_part_counts
 from cfa.reports.figures.named_parts import add_named_parts
 from cfa.reports.figures.summary import ReportBins, TimeBins
 from cfa.reports.generating.selection import SelectedLedger
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import Report
-from cfa.services.book import UptimeBook
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import chunk_seconds, read_shares, split
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.part_book import divided_services, part_uptimes
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.subject import owner_of

@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Self
 
-from cfa.detectors.checks.alert import RECOVERY_REASONS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.public_updates import is_in_report
+from cfa.incidents.recovery_reasons import RECOVERY_REASONS
 from cfa.messages.titles import title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory

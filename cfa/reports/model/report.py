@@ -8,13 +8,13 @@ them in five-minute intervals.
 from dataclasses import dataclass, field
 from typing import Literal
 
-from cfa.parts.book import PartUptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
-from cfa.services.uptime import DowntimeRow, Uptime
+from cfa.uptime.part_book import PartUptime
+from cfa.uptime.timeline import DowntimeRow, Uptime
 from fivenines_core.model.status_page import is_part
 
 View = Literal["sla", "requests", "customer"]

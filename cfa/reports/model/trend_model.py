@@ -11,7 +11,7 @@ WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 class WeekTrend:
     """One ISO week of a service. ``ratio`` is None without requests; ``pages`` and ``blips`` if they are not known.
 
-    The fields from ``uptime`` on are those of :class:`cfa.services.uptime.Uptime`, if the service has an uptime.
+    The fields from ``uptime`` on are those of :class:`cfa.uptime.timeline.Uptime`, if the service has an uptime.
     """
 
     service: str

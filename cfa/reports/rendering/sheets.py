@@ -9,7 +9,6 @@ from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from cfa.parts.book import PartUptime
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.public_fields import OUTAGE_COLUMNS
 from cfa.reports.model.report import (
@@ -25,6 +24,7 @@ from cfa.reports.model.report import (
     TotalLine,
 )
 from cfa.reports.model.trend_model import WeekTrend
+from cfa.uptime.part_book import PartUptime
 
 TABLES: dict[str, tuple[str, type]] = {
     "totals": ("totals", TotalLine),

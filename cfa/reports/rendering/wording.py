@@ -7,7 +7,7 @@ from math import ceil, floor, log10
 from cfa.reports.model.incidents import Outage
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, ServiceUptime, TotalLine
-from cfa.services.uptime import MIN_WATCHED
+from cfa.uptime.timeline import MIN_WATCHED
 from fivenines_core.model import formatting
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 

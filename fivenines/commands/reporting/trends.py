@@ -100,7 +100,7 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     from cfa.reports.figures.trend_counts import TrendCounts  # noqa: PLC0415
     from cfa.reports.figures.trends import build_trends  # noqa: PLC0415
     from cfa.reports.generating.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
-    from cfa.services.book import UptimeRecord  # noqa: PLC0415
+    from cfa.uptime.book import UptimeRecord  # noqa: PLC0415
     from fivenines.clients.records import Records  # noqa: PLC0415
     from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
 

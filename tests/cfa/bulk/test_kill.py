@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from cfa.detectors.counters.policy import TICK_SECONDS
+from cfa.statistics.count_policy import TICK_SECONDS
 from tests.collector.bulk.frames import counts, names
 from tests.ports import free_port
 

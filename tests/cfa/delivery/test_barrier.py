@@ -15,12 +15,12 @@ DESTINATIONS = {"hook": {}, "chat": {"kind": "slack"}, "pager": {"kind": "pagerd
 UNRELATED = Mute(
     id="s-1", kind="silence", scope={"service": "wiki"}, starts_at=START, ends_at=START + 999, author="ada"
 )
-GROUPS, DESTINATION = "cfa.detectors.checks.groups.IncidentGroups", "cfa.delivery.destinations"
+GROUPS, DESTINATION = "cfa.alerts.groups.IncidentGroups", "cfa.delivery.destinations"
 PLACES = {
     "assigning": ([f"{GROUPS}._assign"], lambda _, alert, *__: alert.service),
-    "relating": (["cfa.detectors.checks.groups.CommonCause"], lambda alerts, _: alerts[0].service),
+    "relating": (["cfa.alerts.groups.CommonCause"], lambda alerts, _: alerts[0].service),
     "describing": (
-        ["cfa.detectors.checks.describe.IncidentWriter.details"],
+        ["cfa.alerts.describe.IncidentWriter.details"],
         lambda _, alerts, ended=(): [*alerts, *ended][0].service,
     ),
     "wording": (

@@ -10,9 +10,9 @@ import msgspec
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.counters.policy import VANISHED_SECONDS
 from cfa.engine.evaluator import Evaluator
 from cfa.state.older_notifications import decode_notification
+from cfa.statistics.count_policy import VANISHED_SECONDS
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.detectors.servers.customer_calls import calls

@@ -10,9 +10,9 @@ from aiohttp import web
 
 from cfa import process
 from cfa.config import CfaConfig
+from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.delivery.destinations import log
 from cfa.engine.engine import Engine
-from cfa.engine.snapshot_schedule import REST_SECONDS
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.timeline import MAX_ENTRIES
 from cfa.standby.lease import Lease
@@ -44,7 +44,7 @@ async def test_an_idle_engine_commits_only_occasional_snapshots(tmp_path, monkey
         engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",), monotonic=lambda: now[0])
         with pytest.raises(Killed):
             await engine.run()
-    assert [commit.cursor for commit in commits] == [5, 5 + REST_SECONDS, 200, 300]
+    assert [commit.cursor for commit in commits] == [5, 5 + SNAPSHOT_REST_SECONDS, 200, 300]
     assert all(commit.snapshot for commit in commits)
 
 

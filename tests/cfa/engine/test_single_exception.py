@@ -10,15 +10,14 @@ from cfa.incidents.triaged import TriagedIncident
 from tests.cfa.delivery.site import Site
 from tests.cfa.detectors.checks.story import Story
 
-CHECKS = "cfa.detectors.checks"
 STAGES = [
     "cfa.engine.evaluator.Evaluator._ingest",
-    f"{CHECKS}.monitor.ServiceMonitor.record_failure",
-    f"{CHECKS}.outage.OutageRule._page",
-    f"{CHECKS}.detector.CheckDetector.regroup",
-    f"{CHECKS}.groups.IncidentGroups.evaluate",
-    f"{CHECKS}.groups.IncidentGroups._open",
-    f"{CHECKS}.groups.IncidentGroups._close",
+    "cfa.alerts.monitor.ServiceMonitor.record_failure",
+    "cfa.alerts.outage.OutageRule._page",
+    "cfa.alerts.service_alerts.ServiceAlerts.regroup",
+    "cfa.alerts.groups.IncidentGroups.evaluate",
+    "cfa.alerts.groups.IncidentGroups._open",
+    "cfa.alerts.groups.IncidentGroups._close",
     "cfa.engine.evaluator.Evaluator._triage",
     "cfa.incidents.triage.Triage._process_event",
     "cfa.incidents.triaged.TriagedIncident.update",
@@ -138,8 +137,8 @@ def test_an_exception_in_every_step_reports_the_incidents_only_every_few_seconds
     story = story_with_barrier({"shop": {}})
     story.run(10, lambda probe: True)
     reports = []
-    last_reported = story.evaluator.checks.groups.last_reported
-    monkeypatch.setattr(story.evaluator.checks.groups, "last_reported", lambda: reports.append(1) or last_reported())
+    last_reported = story.evaluator.alerts.groups.last_reported
+    monkeypatch.setattr(story.evaluator.alerts.groups, "last_reported", lambda: reports.append(1) or last_reported())
     monkeypatch.setattr(story.evaluator.versions, "ingest", lambda *_: 1 / 0)
     story.run(60, lambda probe: True)
     assert len(reports) == 60 / REPEAT_SECONDS

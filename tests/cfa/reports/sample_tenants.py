@@ -2,15 +2,15 @@
 
 from dataclasses import replace
 
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.services.book import UptimeRecord
-from cfa.services.planned import PlannedWork
 from cfa.statistics.spans import Stretch
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.planned import PlannedWork
+from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry

@@ -3,15 +3,15 @@
 import pytest
 
 from cfa.reports.figures.sources import source_histories
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.services.reading import read_shares
 from cfa.services.source_views import source_figures
-from cfa.services.sources import sources_of
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.sources import sources_of
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa import world
 from tests.cfa.detectors.traffic.story import TrafficStory, failing
 from tests.cfa.services.board_support import board_of
-from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
+from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
 BOTH = {"servers": "tenant", "clients": "tenant"}
 HEALTHY = [counts(interval, 1000, 0) for interval in range(24) for counts in (servers, clients)]

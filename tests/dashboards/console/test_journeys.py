@@ -46,7 +46,7 @@ async def test_the_page_names_the_failed_step_and_the_console_times_each():
     story.failure_of = lambda _: {"asked": failure.asked, "attributes": failure.attributes}
     story.run(10, down("shop"))
     story.restart()
-    (incident,) = story.evaluator.checks.incidents()
+    (incident,) = story.evaluator.alerts.incidents()
     message = describe_incident(incident, MessageContext("", story.config.cfa.inventory), START + 15)
     assert message.title == "shop: HTTP 500 on step 2, POST /orders"
     assert ("Redirected to", f"{site.url}/stock") in [(fact.label, fact.text) for fact in message.facts]

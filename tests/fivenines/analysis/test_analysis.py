@@ -119,7 +119,7 @@ def fill_incidents(path: Path) -> None:
     with StateStore(path) as store:
         store.apply(Commit(incidents=tuple((START, one) for one in story.evaluator.incidents())), START)
         snapshot = Snapshot(cursor=0, received_at=START, judgement=snapshots.dump(story.evaluator), answered=b"[]")
-        store.apply(Commit(snapshot=snapshot, outages=story.evaluator.checks.recorder.take_unsaved()), START)
+        store.apply(Commit(snapshot=snapshot, outages=story.evaluator.recorder.take_unsaved()), START)
 
 
 @pytest.fixture(scope="module")

@@ -4,7 +4,7 @@ from tests.worlds.planted.fault import Fault
 
 FAULTS = {
     "a_narrow_cause_explains_nothing": Fault(
-        "cfa.detectors.checks.extent:widely_failing_since",
+        "cfa.alerts.extent:widely_failing_since",
         "WIDE_SHARE * len(targets)",
         "1",
     ),

@@ -14,7 +14,7 @@ FAULTS = {
         "return None",
     ),
     "a_later_outage_rides_along": Fault(
-        "cfa.detectors.checks.common_cause:CommonCause.may_join",
+        "cfa.alerts.common_cause:CommonCause.may_join",
         "last_healthy_at > paged_at",
         "False",
     ),

@@ -9,7 +9,7 @@ FAULTS = {
         "",
     ),
     "a_return_replaces_the_earlier_downtime": Fault(
-        "cfa.detectors.checks.downtime:DowntimeMeter.add",
+        "cfa.uptime.ended_stretches:EndedStretches.add",
         "self.ended.append(stretch)",
         "self.ended = [stretch]",
     ),
@@ -19,7 +19,7 @@ FAULTS = {
         "since=self.ended[-1].end if self.ended else changed_at, began_at=changed_at",
     ),
     "a_restart_forgets_ended_outages": Fault(
-        "cfa.detectors.checks.record:UptimeRecorder.record_outage",
+        "cfa.uptime.recorder:UptimeRecorder.record_outage",
         "self._unsaved.append(outage)",
         "pass",
     ),

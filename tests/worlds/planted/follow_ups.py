@@ -29,7 +29,7 @@ FAULTS = {
         "",
     ),
     "a_service_resolved_by_hand_pages_again": Fault(
-        "cfa.detectors.checks.groups:IncidentGroups._update_flapping_rule",
+        "cfa.alerts.groups:IncidentGroups._update_flapping_rule",
         " and alert.end_reason == RECOVERED",
         "",
     ),
@@ -49,7 +49,7 @@ FAULTS = {
         "        self._stop_counting_spans_until(end)",
     ),
     "a_muted_outage_makes_no_return": Fault(
-        "cfa.detectors.checks.groups:IncidentGroups._update_flapping_rule",
+        "cfa.alerts.groups:IncidentGroups._update_flapping_rule",
         "status.returns > 0 and status.is_firing_unmuted",
         'status.phase == "firing"',
     ),
@@ -64,7 +64,7 @@ FAULTS = {
         "self.starts_at",
     ),
     "an_excluded_window_counts": Fault(
-        "cfa.services.uptime:Timeline._cut",
+        "cfa.uptime.timeline:Timeline._cut",
         "seen = subtract(seen, excluded)",
         "pass",
     ),

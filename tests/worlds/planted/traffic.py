@@ -19,7 +19,7 @@ FAULTS = {
         "0",
     ),
     "traffic_never_gets_worse": Fault(
-        "cfa.detectors.checks.traffic_worsening:TrafficWorsening._follow",
+        "cfa.alerts.traffic_worsening:TrafficWorsening._follow",
         'failure.severity == "page"',
         "False",
     ),

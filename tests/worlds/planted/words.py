@@ -9,7 +9,7 @@ FAULTS = {
         "since",
     ),
     "unwatched_time_costs_nothing": Fault(
-        "cfa.detectors.checks.charged_once:Measurement.within",
+        "cfa.uptime.charged_once:Measurement.within",
         "clip(spans, *each.span)",
         "[each.span]",
     ),

@@ -6,7 +6,7 @@ import pytest
 from cfa.api.public.addressees import UpdateAddressees
 from cfa.api.public.summary import page_content
 from cfa.incidents.public_updates import is_in_report
-from cfa.parts.counts import PartCounts
+from cfa.uptime.ledger.part_counts import PartCounts
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 from tests.cfa.status_story import StatusStory, second_of
@@ -144,7 +144,7 @@ def test_a_part_has_no_figure_before_the_ledger_is_read(story):
 def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
     story.play(80, lambda stream: stream.part != "elm")
-    (outage,) = story.evaluator.checks.recorder.outages["api"].values()
+    (outage,) = story.evaluator.recorder.outages["api"].values()
     assert (story.page("acme").state, outage.is_limited_to_parts) == ("operational", True)
 
 

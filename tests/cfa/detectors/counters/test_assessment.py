@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from cfa.detectors.counters.assessment import VERDICTS, WindowAssessment, top_rows
-from cfa.detectors.counters.evidence import BulkSequentialTest
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.detectors.counters.rings import SegmentedWindows
+from cfa.statistics.count_evidence import BulkSequentialTest
 from cfa.statistics.objective import burn_rate, verdict
 
 

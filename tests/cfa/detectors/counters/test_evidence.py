@@ -8,14 +8,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import CLUSTERING, SECONDS_PER_YEAR
-from cfa.detectors.counters.evidence import (
+from cfa.statistics.count_evidence import (
     ORDERED,
+    UNORDERED_FACTORS,
     BulkSequentialTest,
     likelihood_factors,
     log_threshold,
     significant_mask,
 )
-from cfa.detectors.counters.policy import UNORDERED_FACTORS
 from cfa.statistics.evidence import SequentialTest
 
 TICKS = st.lists(

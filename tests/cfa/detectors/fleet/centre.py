@@ -7,8 +7,8 @@ import pytest
 
 from cfa.api.public.impact import impact_of
 from cfa.reports.generating.stored_incidents import read_incidents
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.state.database import Commit, StateStore
+from cfa.uptime.book import UptimeBook
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from fivenines_core.wire.codec import Batch, decode_feed
@@ -103,7 +103,7 @@ class Centre(FleetStory):
         """Return the outages in the report as service, start and end, which the status page must show too."""
         reported = read_incidents(self.folder / "state.db", self.config.cfa.inventory, START, START + 9000)
         outages = sorted((each.service, each.began_at, each.ended_at) for one in reported for each in one.outages)
-        book = UptimeBook(self.config.cfa.inventory, UptimeRecord.of(self.evaluator, 0.0), START + self.second)
+        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(0.0), START + self.second)
         public = [
             (service, start, None if end == float("inf") else end)
             for incident in self.evaluator.incidents()

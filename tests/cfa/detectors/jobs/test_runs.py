@@ -3,9 +3,9 @@
 import msgspec
 import pytest
 
-from cfa.detectors.jobs.runs import MAX_RUNS
 from cfa.engine.evaluator import Evaluator
 from cfa.state.database import Commit, StateStore
+from fivenines_core.wire.ping import MAX_RUNS
 from tests.cfa.detectors.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, after_first_run
 
 RELEASED_STATE = b"""

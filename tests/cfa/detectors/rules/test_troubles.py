@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from cfa.alerts.monitor import ServiceMonitor
 from cfa.delivery.planning import Planner
-from cfa.detectors.checks.monitor import ServiceMonitor
 from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
 from cfa.engine.faults import HEALTHY_AFTER_SECONDS, FaultReporter
 from cfa.engine.troubles import TroubleMonitor
@@ -164,7 +164,7 @@ def test_an_exception_stays_with_its_service_or_detector_and_is_reported(monkeyp
     story, site = Story({"broken": {}, "shop": {}}), Site()
     faults, evaluate_service = FaultReporter(site.board, lambda: site.now), ServiceMonitor.evaluate
     story.evaluator.faults.handler = faults.record
-    broken = story.evaluator.checks.monitor("broken")
+    broken = story.evaluator.alerts.monitor("broken")
     monkeypatch.setattr(
         ServiceMonitor, "evaluate", lambda own, at: 1 / 0 if own is broken else evaluate_service(own, at)
     )

@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cfa.detectors.checks.charged_once import charged_once
 from cfa.statistics.spans import worst_of
+from cfa.uptime.charged_once import charged_once
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
 from tests.cfa.detectors.checks.story import Story
@@ -100,6 +100,6 @@ class TrafficStory(Story):
 
     def downtime(self, service: str = "api") -> float:
         """Return the recorded downtime, each moment by its worst source."""
-        outages = self.evaluator.checks.recorder.outages.get(service, {}).values()
+        outages = self.evaluator.recorder.outages.get(service, {}).values()
         stretches = [stretch for each in charged_once([outage.measurement for outage in outages]) for stretch in each]
         return sum(part.seconds for _, part in worst_of(stretches))

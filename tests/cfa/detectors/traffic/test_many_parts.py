@@ -132,7 +132,7 @@ def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
     assert "t99" not in story.servers.failures
     story.serve(60, last=1.0)
     story.serve(60)
-    outages = story.evaluator.checks.recorder.outages["api"].values()
+    outages = story.evaluator.recorder.outages["api"].values()
     charged = [sum(stretch.seconds for stretch in outage.parts["t99"]) for outage in outages]
     assert charged == [pytest.approx(0.8 * 120 + 60, rel=0.07)] * 2
 

@@ -5,9 +5,9 @@ import pytest
 from cfa.detectors.traffic import part_downtime
 from cfa.detectors.traffic.failure import PartFailure
 from cfa.detectors.traffic.tally import Tally
-from cfa.parts.book import PartBook
-from cfa.parts.counts import PartCounts
-from cfa.services.book import UptimeBook, UptimeRecord
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.part_book import PartBook
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import PER_SECOND, TrafficStory, failing
 from tests.cfa.world import START
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 def downtime_by_part(story):
     story.play(90)
     now = START + story.second
-    book = UptimeBook(story.config.cfa.inventory, UptimeRecord.of(story.evaluator, since=START), now)
+    book = UptimeBook(story.config.cfa.inventory, story.evaluator.uptime_record(since=START), now)
     parts = PartBook(book, PartCounts(["api"], book.inventory.renames), "api", (START, now))
     return {part: parts.uptime(part).downtime_seconds for part in parts.parts()}
 
@@ -59,5 +59,5 @@ def test_a_part_that_fails_twice_in_one_outage_is_not_charged_the_time_between(m
         story.play(100, lambda stream, shares=shares: shares[stream.part])
         story.restart()
     assert downtime_by_part(story) == pytest.approx({"acme": 40, "elm": 200}, abs=3)
-    for outage in story.evaluator.checks.recorder.outages["api"].values():
+    for outage in story.evaluator.recorder.outages["api"].values():
         assert [(start - START, end - START) for start, end, _ in outage.parts["elm"]] == [(20, 120), (220, 320)]

@@ -10,7 +10,7 @@ def test_failing_requests_page_before_and_after_a_resolve_by_hand(monkeypatch):
 
     story = TrafficStory()
     monkeypatch.setattr(ServiceTraffic, "take_records", fail)
-    monkeypatch.setattr(type(story.evaluator.checks.faults), "handle", lambda *_: None)
+    monkeypatch.setattr(type(story.evaluator.faults), "handle", lambda *_: None)
     story.play(20)
     story.play(65, failing(1.0))
     assert len(story.pages()) == 1

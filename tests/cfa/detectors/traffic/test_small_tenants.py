@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from cfa.detectors.traffic.part import Limits
-from cfa.detectors.traffic.part_counts import PartCounts
+from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.source import SourceTraffic
 
 PER_SECOND = {"acme": 60, "birch": 35, "cedar": 4, "elm": 1}
@@ -23,7 +23,7 @@ def failing_parts_after(seed: int, share: float, elm_afterwards: float) -> set[s
             if tenant == "elm" and second >= 142:
                 failing = elm_afterwards
             bad = int(random.binomial(2 * rate, failing))
-            counts = PartCounts(Counter({tenant: 2 * rate}), +Counter({tenant: bad}), (second - 2.0, float(second)))
+            counts = SampleCounts(Counter({tenant: 2 * rate}), +Counter({tenant: bad}), (second - 2.0, float(second)))
             source.add({"host": "web"}, counts)
         if second % 10 == 0:
             source.tick(LIMITS, second)

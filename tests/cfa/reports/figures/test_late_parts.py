@@ -1,11 +1,11 @@
 """A report says when a part was not counted for the first weeks of its period."""
 
-from cfa.parts.counts import PartCounts
 from cfa.reports.figures.retention import late_parts
 from cfa.reports.model.period import Period
+from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.model.renames import NO_RENAMES
 from fivenines_core.wire.totals import sum_rows
-from tests.cfa.services.uptime_support import START, servers
+from tests.cfa.uptime.uptime_support import START, servers
 
 INTERVALS_PER_DAY = 288
 

@@ -8,8 +8,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.layout import build_headlines, verdicts
 from cfa.reports.rendering.page import render, render_mail_body
-from cfa.services.book import UptimeRecord
-from tests.cfa.services.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
+from cfa.uptime.book import UptimeRecord
+from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
 
 def report_of(rows, outages=()):

@@ -7,7 +7,6 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pytest
 
-from cfa.detectors.checks.record import RecordedOutage, WatchedTime
 from cfa.reports.figures.budget_forecast import forecast_budget
 from cfa.reports.figures.trend_counts import TrendCounts
 from cfa.reports.figures.trend_outages import OutageTrends
@@ -15,8 +14,9 @@ from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.rendering import trend_wording
-from cfa.services.book import UptimeBook, UptimeRecord
 from cfa.statistics.spans import Stretch
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome

@@ -9,7 +9,6 @@ import msgspec
 import pytest
 
 from cfa.config.report import FORMATS
-from cfa.detectors.checks.record import RecordedOutage
 from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.audience import Audience
@@ -17,8 +16,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import JobRuns, Report, ReportedIncident
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
-from cfa.services.book import UptimeRecord
 from cfa.statistics.spans import Stretch
+from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from tests.cfa.detectors.checks import story
 from tests.cfa.reports.report_files import text_of
@@ -157,7 +156,7 @@ def test_each_service_of_a_group_has_the_downtime_that_the_detector_recorded():
     run.run(170, story.down("db"))
     run.run(30, story.down("db", "shop"))
     run.run(120)
-    terms, record = ReportTerms.of(run.config.cfa), UptimeRecord.of(run.evaluator, 0)
+    terms, record = ReportTerms.of(run.config.cfa), run.evaluator.uptime_record(0)
     (incident,) = (ReportedIncident.of(one, terms.inventory) for one in run.evaluator.incidents())
     week = Period.week_of(incident.began_at)
     report = build_report(terms, week, (), (), [incident], now=week.end, record=record)

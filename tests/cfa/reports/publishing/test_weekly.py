@@ -24,9 +24,9 @@ from cfa.reports.model.period import Period
 from cfa.reports.publishing import receivers, weekly
 from cfa.reports.publishing.edition import list_editions
 from cfa.reports.publishing.weekly import ScheduledReports
-from cfa.services.book import UptimeRecord
 from cfa.state.database import StateStore
 from cfa.state.replica_rows import ReplicaPosition
+from cfa.uptime.book import UptimeRecord
 from collector import process as collecting
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender

@@ -1,0 +1,84 @@
+"""Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from cfa.alerts import extent
+from cfa.alerts.alert import Alert
+from cfa.alerts.monitor import ServiceMonitor
+from cfa.detectors.checks.results import StillHealthy
+from cfa.statistics.spans import clip, length, worst_of
+from cfa.uptime.charged_once import Measurement, charged_once
+from cfa.uptime.recorder import UptimeRecorder
+from fivenines_core.wire.incident import Worsening
+from fivenines_core.wire.traffic import FailingTraffic
+
+
+class AlertFigures(NamedTuple):
+    """The fields of an ``AffectedService`` that come from its service's results and from the uptime record."""
+
+    healthy: StillHealthy
+    worsening: Worsening | None
+    downtime_seconds: float
+    unwatched_seconds: float
+    traffic: FailingTraffic | None
+
+
+def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
+    """Return an alert's figures. A service that has been removed has no ``monitor``."""
+    healthy = StillHealthy()
+    worsening = None
+    if monitor:
+        healthy = monitor.results.still_healthy(alert.targets, alert.started_at, now)
+        worsening = extent.latest_worsening(monitor, alert, now)
+
+    return AlertFigures(
+        healthy=healthy,
+        worsening=worsening,
+        downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),
+        traffic=_traffic(alert, monitor, healthy),
+        unwatched_seconds=_unwatched_seconds(alert, recorder, now),
+    )
+
+
+def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy) -> FailingTraffic | None:
+    """Return an alert's traffic, with the checks among the healthy sources if no probe has failed since it began."""
+    traffic = alert.only_traffic
+    if traffic is None or monitor is None or not healthy.checks:
+        return alert.traffic
+    if any(failure.example.at >= traffic.since for failure in monitor.votes.recent_failures):
+        return traffic
+    return replace(traffic, healthy_sources=(*traffic.healthy_sources, "checks"))
+
+
+def _open_measurements(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Measurement]:
+    """Return the downtime of an alert that is not on record yet, by the sources that count for uptime."""
+    measurements = []
+    of_checks = [alert]
+    if monitor and alert is monitor.joint.alert:
+        measurements.append(Measurement(monitor.joint.stretches, is_of_checks=False))
+        of_checks = monitor.members
+    if monitor is None or "checks" in monitor.votes.service.uptime_from:
+        for each in of_checks:
+            probe_seconds = each.downtime.probe_seconds
+            measurements.append(Measurement(each.stretches(now), is_of_checks=True, probe_seconds=probe_seconds))
+    return measurements
+
+
+def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> float:
+    """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
+    measurements = _open_measurements(alert, monitor, now)
+    if alert.incident_id is not None:
+        measurements += recorder.measurements_of(alert.service, alert.incident_id, since=alert.first_began_at)
+    watched = [recorder.watched.while_watched(alert.service, each) for each in measurements]
+    stretches = [stretch for charged in charged_once(watched) for stretch in charged]
+    return sum(part.seconds for _, part in worst_of(stretches))
+
+
+def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
+    """Return for how much of an alert's latest outage there are no results, in whole seconds."""
+    start = alert.returns.since if alert.returns else alert.started_at
+    end = alert.ended_at or alert.recovered_at or now
+    watched = recorder.watched.of_service(alert.service, since=start)
+    unwatched = end - start - length(clip(watched, start, end))
+    return float(max(0, int(unwatched)))

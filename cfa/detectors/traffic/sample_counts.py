@@ -1,0 +1,50 @@
+"""The requests and failures of one sample of a source, by part (pure)."""
+
+from collections import Counter
+from typing import NamedTuple, Self
+
+from cfa.detectors.traffic.own_probes import OwnProbes
+from cfa.detectors.traffic.tally import Tally
+from cfa.statistics.spans import Span
+from fivenines_core.wire.series import PartReadings
+
+
+class SampleCounts(NamedTuple):
+    """``requests`` includes the ``failures``, but no excluded requests. Neither has a count of zero."""
+
+    requests: Counter[str]
+    failures: Counter[str]
+    covered: Span
+
+    @classmethod
+    def of(cls, parts: PartReadings, covered: Span) -> Self:
+        """Sum the outcomes of each part."""
+        counts = cls(Counter(), Counter(), covered)
+        for outcome, by_part in parts.counts.items():
+            if not outcome.is_excluded:
+                counts.requests.update(by_part)
+            if outcome.is_bad:
+                counts.failures.update(by_part)
+        return counts
+
+    def total(self) -> Tally:
+        """Return the tally of all parts together."""
+        bad = self.failures.total()
+        return Tally.of_count(self.requests.total() - bad, bad, self.covered)
+
+    def take_off(self, part: str, probes: OwnProbes) -> None:
+        """Take our own probes off a part."""
+        bad = self.failures.pop(part, 0)
+        good = self.requests.pop(part) - bad
+        _, until = self.covered
+        good, bad = probes.take_off(good, bad, until)
+        if good or bad:
+            self.requests[part] = good + bad
+        if bad:
+            self.failures[part] = bad
+
+    def rename(self, part: str, name: str) -> None:
+        """Give a part another name, if it has any counts."""
+        for counts in (self.requests, self.failures):
+            if part in counts:
+                counts[name] = counts.pop(part)

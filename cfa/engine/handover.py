@@ -1,0 +1,80 @@
+"""Hand the findings about checks and traffic over to the services' alerts and to the uptime record (pure).
+
+The two detectors know neither the alerts nor each other. What one of them needs of the rest, it gets here as a value.
+The work for each service runs behind the fault barrier, so that an exception does not reach another service.
+"""
+
+from typing import TYPE_CHECKING
+
+from cfa.alerts.older_releases import without_paged_failures
+from cfa.detectors.traffic.report import KnownOfService
+from cfa.engine.evaluator_state import EvaluatorState
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.series import FeedEntry
+
+if TYPE_CHECKING:
+    from cfa.detectors.traffic.detector import TrafficDetector
+
+
+def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[IncidentEvent]:
+    """Apply the report of a canary host, and return the resulting incident events."""
+    findings = state.checks.ingest(entry, at)
+    state.recorder.record_report(at)
+    for finding in findings:
+        if not finding.successes and not finding.failures:
+            continue  # a probe that was never made has watched nothing
+        subject = finding.subject
+        try:
+            state.recorder.record_result(subject.service, subject.check, finding.second, at)
+        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+            state.faults.handle(f"service {subject.service}", error)
+    return state.alerts.follow_checks(findings, at)
+
+
+def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
+    """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
+    for service, since, until in state.require_traffic().ingest(entry, at):
+        state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
+
+
+def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
+    """Judge every service's traffic if a tick is due, and return the resulting incident events."""
+    traffic = state.traffic
+    if traffic is None or not traffic.begin_tick(at):
+        return []
+    for service in traffic.services:
+        state.faults.run(f"service {service}", _tick_service, state, traffic, service, at)
+    # An incident states its downtime, so the outages that have just ended must be on record before it is written.
+    _record_outages(state, traffic)
+    events = state.alerts.regroup(at)
+    # The other outages are recorded with their incident, which a new alert has only now.
+    for service in traffic.services:
+        traffic.collect_outages(service, state.alerts.incident_of_traffic(service))
+    _record_outages(state, traffic)
+    return events
+
+
+def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> None:
+    alerts = state.alerts
+    if not state.config.inventory.has_traffic_alert(service):
+        alerts.forget_traffic(service, at)
+        traffic.forget(service, at)
+        return
+
+    known = KnownOfService(
+        incident=alerts.incident_of_traffic(service),
+        resolved_at=alerts.traffic_resolved_at(service),
+        # This only makes the downtime more exact, so a fault in it must not cost the page.
+        totally_down=state.faults.run(f"service {service}", alerts.totally_down, service),
+    )
+    report = traffic.judge(service, known, at)
+    if report is None:
+        alerts.follow_healthy_traffic(service, at)
+        return
+    alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
+    traffic.mark_reported(service, report)
+
+
+def _record_outages(state: EvaluatorState, traffic: "TrafficDetector") -> None:
+    for outage in traffic.take_outages():
+        state.faults.run(f"service {outage.service}", state.recorder.record_outage, outage)

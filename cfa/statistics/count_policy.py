@@ -1,0 +1,13 @@
+"""Constants for judging counts of requests, which the detectors for tables and for traffic share (pure)."""
+
+TICK_SECONDS = 10
+"""The length of a tick: counts are collected for this long and then evaluated together."""
+TICKET_SECONDS = 60.0
+"""The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
+VANISHED_SECONDS = 300.0
+"""An incident closes after this long without any request, because nothing more can be learned."""
+PAUSES_VANISHED = 5
+"""With sparse traffic, the time without requests must also be this many times the average gap between requests."""
+MIN_CONFIRMING_FAILURES = 3
+MIN_CONFIRMING_FRACTION = 0.25
+"""The other vantage sees a failure too if it counts that many failures, at this fraction of the failure ratio or more."""

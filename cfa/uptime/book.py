@@ -1,0 +1,293 @@
+"""Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
+
+There are two sources. The alarm engine's *record* holds outages to the second, and is used for all times at which the
+engine was running. The collector's database, the *ledger*, has only the counts of good and bad results for each
+five-minute interval. It is used for the other times, and for the failed requests that belong to no outage.
+
+For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
+failed in each of its twelve intervals. The rest of the day comes from the record.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from math import ceil, inf
+
+import msgspec
+
+from cfa.config.policy import SNAPSHOT_REST_SECONDS
+from cfa.incidents.silence import matches
+from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
+from cfa.uptime.evidence import Evidence
+from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
+from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
+from cfa.uptime.planned import PlannedWork, excluded_spans, planned_work
+from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.run_tally import RunTally
+from cfa.uptime.timeline import Timeline
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
+
+DOWN_SHARE = 0.5
+"""A service counts as down while at least this share of it fails.
+
+If db is under maintenance and shop needs db, shop's downtime is planned only while db is down in this sense.
+"""
+
+
+class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """The alarm engine's records from ``since`` on. Without an engine it is empty, and everything is estimated.
+
+    ``outages`` are by service and id, and ``windows`` are the excluded maintenance. Services may have former names.
+    """
+
+    since: float = 0.0
+    watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
+    outages: dict[str, dict[str, RecordedOutage]] = {}
+    windows: Sequence[PlannedWork] = ()
+    job_runs: dict[str, RunTally] = {}
+
+    def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
+        """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""
+        return self.job_runs[job].between(start, end) if job in self.job_runs else None
+
+    def with_outages(self, outages: Iterable[RecordedOutage]) -> "UptimeRecord":
+        """Return a copy with these outages added. If an id is already on record, the recorded outage is kept."""
+        added: dict[str, dict[str, RecordedOutage]] = {}
+        for outage in outages:
+            added.setdefault(outage.service, {})[outage.id] = outage
+        changed = {service: by_id | self.outages.get(service, {}) for service, by_id in added.items()}
+        return msgspec.structs.replace(self, outages=self.outages | changed)
+
+
+class UptimeBook:
+    """The timelines of all services as of ``at``. :mod:`cfa.services.reading` fills ``shares`` from the ledger."""
+
+    def __init__(
+        self,
+        inventory: Inventory,
+        record: UptimeRecord,
+        at: float,
+        exclusions: Iterable[LedgerExclusion] = (),
+        shares: LedgerShares | None = None,
+    ) -> None:
+        self.inventory = inventory
+        self.record = record
+        self.at = at
+        self.shares = shares or LedgerShares(inventory)
+        self.has_ledger = shares is not None
+        """False if the caller has yet to read the ledger."""
+        self._exclusions = list(exclusions)
+        self.planned = planned_work(record.windows, self._exclusions, inventory.renames, at)
+        self._planned_by_pattern: dict[str, list[PlannedWork]] = {}
+        """The planned work by the pattern of its services. Each keeps only the rest of its scope, such as a zone."""
+        for work in self.planned:
+            scope = dict(work.scope)
+            pattern = scope.pop("service", "*")
+            self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
+        self._scraped = {inventory.renames.name(name) for name in record.watched.traffic}
+        """The services whose servers or clients the engine has watched."""
+        self._running = clip(record.watched.running, record.since, ceil(at))
+        """The times at which the engine was running."""
+        # The record may have begun at an upgrade, which stopped the old engine in the middle of an interval. After a
+        # stop at 10:02, the counts for 10:00 to 10:05 say nothing about the remaining three minutes.
+        upgraded_at = record.watched.estimated_until
+        interval_end = interval_of(upgraded_at) + INTERVAL_SECONDS
+        remaining_minutes = (upgraded_at, interval_end)
+        self._never_estimated = union([*self._running, remaining_minutes])
+        """The times for which the ledger's counts of checks are not used."""
+
+    def services(self) -> list[str]:
+        """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
+        watched = {self.inventory.renames.name(name) for name in self.record.watched.services}
+        all_names = {*self.inventory.services, *self.shares.services, *watched}
+        with_checks = {name for name in all_names if self._has_checks(name)}
+        # The ledger keeps a service's counts by source: checks, probes of DynamoDB tables, or request counters.
+        counted = {name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources}
+        return sorted(with_checks | self._scraped | (counted - self.names_from_data()))
+
+    def names_from_data(self) -> set[str]:
+        """Return the names that only clients have sent, such as tenants. They look like services, but never were."""
+        has_configuration = bool(self.inventory.services or self.inventory.endpoints)
+        if not has_configuration:  # history files can be read without one
+            return set()
+        of_clients = {name for name, sources in self.shares.services.items() if sources.keys() <= set(CLIENTS)}
+        return of_clients - self.inventory.services.keys() - self._scraped
+
+    def services_with_failures(self) -> set[str]:
+        """Return all services that may have any downtime."""
+        services = {self.inventory.renames.name(name) for name in self.record.outages}
+        for name, sources in self.shares.services.items():
+            if any(counts.failures.size for counts in sources.values()):
+                services.add(name)
+        return services
+
+    def _has_checks(self, service: str) -> bool:
+        if known := self.inventory.services.get(service):
+            return bool(known.checks)
+        return service in self.record.watched.services or CHECKS in self.shares.services.get(service, ())
+
+    def _outages(self, service: str) -> list[RecordedOutage]:
+        names = self.inventory.renames.all_names(service)
+        return [outage for name in names for outage in self.record.outages.get(name, {}).values()]
+
+    # --- One service's timeline ---
+
+    def timeline(self, service: str) -> Timeline:
+        """Return a service's timeline, by the sources that count for its uptime."""
+        return self.evidence(service, self.sources_of(service)).timeline()
+
+    def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
+        """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
+        evidence = self.evidence(service, [source])
+        # An outage is on record before the ledger's counts of it have been read.
+        unknown = subtract(silent, union((each.started_at, each.ended_at) for each in evidence.outages))
+        return replace(evidence, traffic_time=subtract(evidence.traffic_time, unknown)).timeline()
+
+    def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> Evidence:
+        """Return what these sources know about a service."""
+        names = self.inventory.renames.all_names(service)
+        outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
+        evidence = Evidence(
+            service=service,
+            outages=outages,
+            planned=self._planned_work_of(names),
+            checked_time=self._recorded_time(names) if "checks" in sources else [],
+            estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
+            requests={},
+        )
+        if not self._has_traffic(service, sources):
+            return evidence
+        counted = self.shares.services.get(service, {})
+        requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
+        intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
+        return replace(
+            evidence,
+            requests=requests,
+            traffic_time=self._traffic_time(service, intervals_with_counts),
+            excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
+            repeated_time=self.record.watched.repeated,
+            lone_client_time=self._lone_client_times(service),
+        )
+
+    def sources_of(self, service: str) -> Sequence[EvidenceSource]:
+        """Return the sources that count for a service's uptime."""
+        settings = self.inventory.services.get(service)
+        if settings is None:
+            return ALL_SOURCES
+        return ("checks",) if settings.has_tables else settings.uptime_from
+
+    def counts_traffic(self, service: str) -> bool:
+        """Return whether a service has had real requests that count for its uptime."""
+        return self._has_traffic(service, self.sources_of(service))
+
+    def _has_traffic(self, service: str, sources: Sequence[EvidenceSource]) -> bool:
+        has_counts = not TRAFFIC_SOURCES.keys().isdisjoint(self.shares.services.get(service, ()))
+        return (has_counts or service in self._scraped) and any(source != "checks" for source in sources)
+
+    def _recorded_time(self, names: list[str]) -> list[Span]:
+        """Return the times in which the engine recorded the results of a service's checks, under any of its names."""
+        watched = self.record.watched.services
+        if len(names) == 1:
+            return intersect(watched.get(names[0], []), self._running)  # the usual case needs no sorting
+        return intersect(union(span for name in names for span in watched.get(name, ())), self._running)
+
+    def _estimated_shares(self, service: str) -> IntervalShares:
+        """Return the share of failed probes in each of the ledger's intervals, for the times that the record lacks."""
+        counts = self.shares.services.get(service, {}).get(CHECKS)
+        if counts is None:
+            return NO_SHARES
+        times_with_counts = clip(counts.watched, self.record.since, self.at)
+        return IntervalShares(subtract(times_with_counts, self._never_estimated), counts.failures)
+
+    def _traffic_time(self, service: str, intervals_with_counts: Sequence[Span]) -> list[Span]:
+        """Return the times in which a service's servers or clients were read.
+
+        The record has them to the second. An interval with counts of which it knows nothing is watched as a whole: its
+        counts came late, or under an older release.
+        """
+        names = self.inventory.renames.all_names(service)
+        recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
+        # A single second is the trace of a pushed count that did not say what time it covers.
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded if until - since > 1)
+        unrecorded = subtract(intervals_with_counts, recorded_intervals)
+        return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
+
+    def _lone_client_times(self, service: str) -> list[Span]:
+        of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
+        return union(stretch.span for outage in of_clients for stretch in outage.stretches if stretch.share == 0)
+
+    def _planned_work_of(self, names: list[str]) -> list[PlannedWork]:
+        """Return a service's own planned work, and the times in which work took down a service that it needs."""
+        planned = []
+        for pattern, works in self._planned_by_pattern.items():
+            if any(matches("service", pattern, name) for name in names):
+                planned += works
+        for work in self.planned:
+            for name in names:
+                if name in work.needs:
+                    needed_services = work.needs[name]
+                    down = self.down_spans(needed_services, work.start, work.end)
+                    # An empty scope covers every failure of the service.
+                    planned += [PlannedWork(start, end, scope={}) for start, end in down]
+        return planned
+
+    def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
+        """Return the times in a period in which any of these services was down by any source, planned or not."""
+        down = []
+        for service in services:
+            for outage in self._outages(self.inventory.renames.name(service)):
+                down += [stretch.span for stretch in outage.stretches if stretch.share >= DOWN_SHARE]
+        return clip(union(down), start, end)
+
+    # --- For reading the ledger ---
+
+    def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
+        """Return the share that failed in the part of an interval in which the engine was not running.
+
+        ``counted`` is the whole interval, with the share of its probes that failed. For example, its counts amount to
+        90 s of downtime, recorded outages explain 30 s, and the engine was off for 120 s. The result is then 60 / 120.
+        """
+        explained = []  # the seconds of downtime that each recorded stretch has within the interval
+        for outage in self._outages(service):
+            if outage.source != "checks" or outage.started_at >= counted.end:
+                continue
+            for stretch in outage.stretches:
+                if stretch.start <= counted.end and counted.start < stretch.end:
+                    overlap_seconds = min(counted.end, stretch.end) - max(counted.start, stretch.start)
+                    explained.append(overlap_seconds * stretch.share)
+        counted_downtime_seconds = counted.seconds
+        unexplained_seconds = counted_downtime_seconds - sum(explained)
+        interval_so_far = (counted.start, min(counted.end, self.at))
+        unrecorded_seconds = length(subtract([interval_so_far], self._never_estimated))
+        # Counts may differ from a recorded stretch by one probe at each of its two ends. That is no further downtime.
+        tolerance_seconds = 2 * probe_seconds * len(explained)
+        if not unrecorded_seconds or unexplained_seconds <= tolerance_seconds:
+            return 0.0
+        return min(1.0, unexplained_seconds / unrecorded_seconds)
+
+    def unrecorded(self, start: float, end: float) -> list[Span]:
+        """Return the ledger's intervals in this time whose results the engine has not recorded."""
+        watched = self.record.watched
+        running = clip(watched.running, start, end)
+        # A record that was read from the engine's file ends at its last snapshot. The engine has gone on since, for up
+        # to the longest time between two snapshots, which is SNAPSHOT_REST_SECONDS.
+        if watched.running:
+            _, saved_at = watched.running[-1]
+            running.append((saved_at, saved_at + SNAPSHOT_REST_SECONDS))
+        record_began_at = watched.estimated_until
+        running = clip(union(running), record_began_at, inf)
+        recorded_intervals = union(_whole_intervals(since, until) for since, until in running)
+        # The interval in which the record began also has earlier results, so it counts as unrecorded.
+        first_whole_interval = interval_of(record_began_at) + INTERVAL_SECONDS
+        return subtract([(start, end)], clip(recorded_intervals, first_whole_interval, inf))
+
+
+def _is_of_lone_client(outage: RecordedOutage) -> bool:
+    return outage.source == "clients" and {stretch.share for stretch in outage.stretches} == {0}
+
+
+def _whole_intervals(since: float, until: float) -> Span:
+    """Widen a span to the borders of the ledger's intervals."""
+    return interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS

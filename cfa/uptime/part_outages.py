@@ -1,0 +1,134 @@
+"""Turn a service's recorded outages of traffic into those of one part (pure).
+
+An outage *names* the parts whose own failure the test has found, and has their downtime. Any other part is charged
+only if the ledger has failures of its own. It then gets the outage's times, and a share in proportion: if a tenth of
+the service's requests failed in five minutes, and a twentieth of the part's, it gets half the service's downtime.
+So retries and excluded windows are treated as they are for the service.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from cfa.statistics.spans import Stretch, seconds_between, worst_of
+from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
+from cfa.uptime.ledger.estimate import MIN_REQUESTS, TRAFFIC_SOURCES, SourceCounts
+from cfa.uptime.ledger.interval_shares import columns_between
+from cfa.uptime.ledger.part_counts import PartRequests
+from cfa.uptime.record import RecordedOutage
+from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.subject import part_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+CROWDED_PARTS = 250
+"""An outage that names this many parts may have had no room for others that failed just as much."""
+STRAY_FRACTION = 0.1
+"""A part that fails less than this fraction as often as its service has scattered failures, and not the others' outage."""
+
+
+class _OutageInterval(NamedTuple):
+    """An outage's downtime within one of the ledger's intervals, and the service's failed share in that interval."""
+
+    outage: RecordedOutage
+    stretches: list[Stretch]
+    service_share: float
+
+    def of_part(self, failed: int, requests: int) -> list[Stretch]:
+        is_crowded = len(self.outage.parts) >= CROWDED_PARTS
+        is_single_failure = failed == 1 and not is_crowded
+        if is_single_failure or failed / requests < STRAY_FRACTION * self.service_share:
+            return []
+        share = failed / max(requests, MIN_REQUESTS)
+        if is_crowded:
+            # With room it would have been named, so it is not spared for its few requests, up to the service's share.
+            share = max(share, min(failed / requests, self.service_share))
+        factor = share / self.service_share
+        return [Stretch(start, end, min(1.0, factor * of_service)) for start, end, of_service in self.stretches]
+
+
+class TrafficOutages:
+    """A service's outages by its servers and clients. ``requests`` are the service's failed shares, by source."""
+
+    def __init__(self, outages: Sequence[RecordedOutage], requests: Mapping[int, SourceCounts]) -> None:
+        self.naming: dict[str, list[RecordedOutage]] = {}
+        """The outages that name each part."""
+        self._by_id = {outage.id: outage for outage in outages}
+        self._intervals: dict[int, dict[int, list[_OutageInterval]]] = defaultdict(lambda: defaultdict(list))
+        """By source, and by the start of the interval."""
+        for outage in outages:
+            for part in outage.parts:
+                self.naming.setdefault(part, []).append(outage)
+            for source, counts in requests.items():
+                if TRAFFIC_SOURCES[source] == outage.source:
+                    self._add_intervals(outage, source, counts)
+
+    def _add_intervals(self, outage: RecordedOutage, source: int, counts: SourceCounts) -> None:
+        by_interval = defaultdict(list)
+        for since, until, share in outage.stretches:
+            for column in columns_between(counts.failures, since, until):
+                start, service_share = counts.failures[:, column].tolist()
+                inside = Stretch(max(since, start), min(until, start + INTERVAL_SECONDS), share)
+                by_interval[int(start), service_share].append(inside)
+        for (start, service_share), stretches in by_interval.items():
+            self._intervals[source][start].append(_OutageInterval(outage, stretches, service_share))
+
+    def of_part(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
+        """Return the outages as this part had them. They say nothing about any other part."""
+        named = [_with_downtime(outage, outage.parts[part]) for outage in self.naming.get(part, ())]
+        unnamed = self._in_proportion(part, requests)
+        return [*named, *(outage for outage in unnamed if not _is_measured_by(named, outage))]
+
+    def _is_named_in(self, part: str, source: int, start: int) -> bool:
+        """Return whether an outage of the part's own explains the failures that a source has counted in an interval."""
+        own = (outage for outage in self.naming.get(part, ()) if outage.source == TRAFFIC_SOURCES[source])
+        return any(seconds_between(outage.parts[part], start, start + INTERVAL_SECONDS) for outage in own)
+
+    def _in_proportion(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
+        by_outage: dict[str, list[Stretch]] = defaultdict(list)
+        for source, own in requests.items():
+            intervals = self._intervals[source]
+            for index, start in enumerate(own.starts.tolist()):
+                if start not in intervals or self._is_named_in(part, source, start):
+                    continue
+                for interval in intervals[start]:
+                    if _may_include(interval.outage, part):
+                        by_outage[interval.outage.id] += interval.of_part(
+                            int(own.failed[index]), int(own.requests[index])
+                        )
+        # The clients' attempts and their calls are two sources in the ledger, of which the worse counts.
+        return [
+            _with_downtime(self._by_id[outage], [worst for _, worst in worst_of(stretches)])
+            for outage, stretches in by_outage.items()
+            if stretches
+        ]
+
+
+def _may_include(outage: RecordedOutage, part: str) -> bool:
+    """Return whether an outage neither names a part, nor is limited to others."""
+    if outage.is_limited_to_parts and len(outage.parts) < CROWDED_PARTS:
+        return False
+    is_of_another = "table" in outage.scope and part_of(outage.scope["table"]) != part
+    return part not in outage.parts and not is_of_another
+
+
+def _is_measured_by(named: Iterable[RecordedOutage], unnamed: RecordedOutage) -> bool:
+    """Return whether the other source has named the part for the same fault, and so has better times."""
+    named_seconds = sum(seconds_between(each.stretches, unnamed.started_at, unnamed.ended_at) for each in named)
+    return sum(stretch.seconds for stretch in unnamed.stretches) <= SAME_FAULT_FACTOR * named_seconds
+
+
+def _with_downtime(outage: RecordedOutage, stretches: Sequence[Stretch]) -> RecordedOutage:
+    since = stretches[0].start
+    until = stretches[-1].end
+    share = sum(stretch.seconds for stretch in stretches) / max(1.0, until - since)
+    return replace(
+        outage,
+        started_at=since,
+        stretches=tuple(stretches),
+        summary=f"{failed_percent(round(share, 9))} of requests failed",
+        is_ongoing=outage.is_ongoing and outage.ended_at - until <= LATE_SECONDS,
+        parts={},
+    )

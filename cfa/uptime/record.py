@@ -1,0 +1,113 @@
+"""Define the *record* that uptime is computed from: when each service was watched, and its outages (pure).
+
+A service is *watched* while canaries, the processes that probe, deliver results for it. A *span* is a start and an end.
+A *stretch* is a span of downtime, with the *share* of the service that was down in it.
+"""
+
+from math import inf
+
+import msgspec
+
+from cfa.statistics.spans import Span, Stretch, clip, intersect, union
+from cfa.uptime.charged_once import Measurement
+from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
+from fivenines_core.wire.traffic import EvidenceSource
+
+RETENTION_SECONDS = 400 * 86400.0
+"""Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
+MEMORY_SECONDS = 91 * 86_400.0
+"""Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
+
+
+class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
+    """The downtime of one alert: an outage, a blip that was too short to page, or a lasting low rate of failures.
+
+    ``scope`` names the check, address or zone to which it was limited, and ``summary`` says how the service failed.
+    ``hosts`` are the canary hosts that saw an outage; they tell whether a loss of the network explains it.
+    """
+
+    id: str
+    service: ServiceName
+    started_at: Timestamp
+    stretches: tuple[Stretch, ...]
+    incident: str | None = None
+    summary: str = ""
+    scope: Scope = {}
+    hosts: tuple[str, ...] = ()
+    is_blip: bool = False
+    is_ongoing: bool = False
+    source: EvidenceSource = "checks"
+    """Who saw it. Each source has its own record of an outage. That of a lone client has stretches with a share of 0."""
+    probe_seconds: float = 0.0
+    """The downtime for which each failed probe stands, if only some probes failed."""
+    parts: dict[str, tuple[Stretch, ...]] = {}
+    """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
+    is_limited_to_parts: bool = False
+    """True as long as nothing shows that it has hit the parts that it does not name."""
+
+    @property
+    def measurement(self) -> Measurement:
+        """Its downtime, for the comparison with other sources."""
+        return Measurement(self.stretches, is_of_checks=self.source == "checks", probe_seconds=self.probe_seconds)
+
+    @property
+    def ended_at(self) -> float:
+        """The end of its downtime so far."""
+        return self.stretches[-1].end if self.stretches else self.started_at
+
+
+class WatchedTime(msgspec.Struct):
+    """The times in which each service was watched. Unwatched time counts neither as uptime nor as downtime.
+
+    A service was watched at the times that lie both in its spans in ``services`` and in ``running``. If all canaries
+    stop from 12:00 to 12:10, only ``running`` gets a gap, and each service's span continues through it. A restart thus
+    adds one span, and not one for each service.
+    """
+
+    running: list[Span] = []
+    """The times in which any canary was running."""
+    services: dict[str, list[Span]] = {}
+    """The spans in which each service had results, by the service's name."""
+    traffic: dict[str, list[Span]] = {}
+    """The spans in which each service's servers or clients could be read. They do not depend on ``running``."""
+    repeated: list[Span] = []
+    """The times of day that passed twice, because the clock was set back from their end to their start."""
+    estimated_until: Timestamp = NEVER
+    """The time of the last result before this record began, for example at an upgrade.
+
+    :mod:`cfa.uptime.book` estimates the uptime before then from the collector's counts of probes.
+    """
+
+    def of_service(self, service: str, since: float) -> list[Span]:
+        """Return the times from ``since`` on in which a service was watched, by any source."""
+        return union([*self._checked(service, since), *clip(self.traffic.get(service, []), since, inf)])
+
+    def while_watched(self, service: str, downtime: Measurement) -> Measurement:
+        """Return the parts of some downtime in which its own source had results for the service."""
+        if not downtime.is_of_checks:
+            return downtime.within(self.traffic.get(service, []))
+        since = min((stretch.start for stretch in downtime.stretches), default=inf)
+        return downtime.within(self._checked(service, since))
+
+    def _checked(self, service: str, since: float) -> list[Span]:
+        """Return the times from ``since`` on in which a service's checks had results.
+
+        Before its first span, a service may have had another name, so it counts as watched while any canary ran. All
+        time before this record began counts too.
+        """
+        own = self.services.get(service, [])
+        first_result_at = own[0][0] if own else inf
+        with_results = clip([(NEVER, first_result_at), *own], since, inf)
+        return union([(NEVER, self.estimated_until), *intersect(with_results, self.running)])
+
+    def keep(self, start: float, end: float) -> None:
+        """Forget all times before ``start`` and after ``end``."""
+        self.running = clip(self.running, start, end)
+        self.services = _clipped(self.services, start, end)
+        self.traffic = _clipped(self.traffic, start, end)
+        self.repeated = [(since, until) for since, until in self.repeated if until > start]
+
+
+def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:
+    clipped = {name: clip(spans, start, end) for name, spans in spans_by_service.items()}
+    return {name: spans for name, spans in clipped.items() if spans}

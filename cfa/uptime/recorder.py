@@ -1,0 +1,176 @@
+"""Keep the record up to date while the alarm engine runs (pure)."""
+
+from collections.abc import Iterable
+from math import ceil, floor, inf
+
+import msgspec
+
+from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
+from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
+from cfa.uptime.charged_once import Measurement
+from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, RecordedOutage, WatchedTime
+from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.series import CutOff
+from fivenines_core.wire.traffic import ALL_SOURCES
+
+
+class UptimeRecorder:
+    """Records watched time and ended outages.
+
+    ``watched`` is saved in the engine's snapshots. The ``outages``, by service and id, are saved as rows of the
+    database, for which the engine collects them with :meth:`take_unsaved`.
+    """
+
+    def __init__(self, inventory: Inventory) -> None:
+        self._checks = {
+            name: check for service in inventory.services.values() for name, check in service.checks.items()
+        }
+        self._inventory = inventory
+        self.watched = WatchedTime()
+        self.outages: dict[str, dict[str, RecordedOutage]] = {}
+        self._unsaved: list[RecordedOutage] = []
+
+    # --- Watched time ---
+
+    def record_report(self, at: float) -> None:
+        """Record that a canary has reported. Reports at most ``BLIND_SECONDS`` apart join into one span."""
+        # The span runs from the start of this second to ``at``, rounded to the nearest second.
+        insert(self.watched.running, float(floor(at)), whole_second(at), max_gap=BLIND_SECONDS)
+
+    def record_result(self, service: str, check: str, at: float, now: float) -> None:
+        """Count a service as watched from a probe's start, ``at``, until the next result is overdue.
+
+        ``now`` is when the result arrived. Call :meth:`record_report` first, so that ``running`` is not empty.
+        """
+        settings = self._checks.get(check, UNLISTED_CHECK)
+        running = self.watched.running
+        running_since, _ = running[-1]
+        # If the probe is from before the reports resumed, its canary went on probing while it could not deliver its
+        # results. That time was watched too: until the check's next probe, but for at most ``INTERVAL_SECONDS``.
+        if at < running_since:
+            seconds = min(settings.interval_seconds, INTERVAL_SECONDS)
+            insert(running, at, min(now, at + seconds), max_gap=BLIND_SECONDS)
+
+        overdue_at = at + ceil(settings.interval_seconds + settings.timeout_seconds + GRACE_SECONDS)
+        spans = self.watched.services.setdefault(service, [])
+        if spans and self._continues(spans[-1], at):
+            start, end = spans[-1]
+            spans[-1] = (start, max(end, overdue_at))
+        else:
+            insert(spans, at, overdue_at, max_gap=BLIND_SECONDS)
+
+    def record_traffic(self, service: str, since: float, until: float) -> None:
+        """Count a service as watched in a time in which its servers or clients could be read."""
+        insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
+
+    def _continues(self, span: Span, at: float) -> bool:
+        """Return whether a result at ``at`` prolongs a service's span.
+
+        It does if the gap since the span's end is short. Time in which no canary ran does not count towards the gap.
+        """
+        start, end = span
+        if at < start:
+            return False
+        if at <= end:
+            return True
+        gap_seconds = length(clip(self.watched.running, end, at))
+        return gap_seconds <= BLIND_SECONDS
+
+    # --- Outages ---
+
+    def load(self, outages: Iterable[RecordedOutage]) -> None:
+        """Add stored outages."""
+        for outage in outages:
+            self.outages.setdefault(outage.service, {})[outage.id] = outage
+
+    def record_outage(self, outage: RecordedOutage) -> None:
+        """Add or replace an outage. Those of checks come here once they have ended, and those of traffic as they grow."""
+        for name in self._inventory.renames.all_names(outage.service):  # it may have begun under a former name
+            self.outages.get(name, {}).pop(outage.id, None)
+        self.load([outage])
+        self._unsaved.append(outage)
+
+    def record_late(self, late: RecordedOutage, open_outages: Iterable[RecordedOutage]) -> None:
+        """Add the downtime that delayed results have revealed, as far as it is not on record yet.
+
+        If 12:00 to 12:05 is on record and ``late`` lasts from 12:00 to 12:08, then 12:05 to 12:08 is added, under the
+        incident of the known outage.
+        """
+        ended = [outage for outage in self.outages.get(late.service, {}).values() if outage.source == "checks"]
+        known = (*open_outages, *ended)
+        overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
+        # An outage belongs to one incident, so the first match is taken. Open outages come first.
+        incident = overlapping[0].incident if overlapping else None
+        recorded = [stretch for outage in overlapping for stretch in outage.stretches]
+        for stretch in late.stretches:
+            # A time is on record only if it was recorded with at least the same share.
+            covered = union(each.span for each in recorded if each.share >= stretch.share)
+            missing = tuple(Stretch(start, end, stretch.share) for start, end in subtract([stretch.span], covered))
+            if missing:
+                part_id = f"{late.id} {missing[0].start}"
+                self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
+
+    def measurements_of(self, service: str, incident: str, since: float) -> list[Measurement]:
+        """Return a service's downtime in an incident, without the outages that ended before ``since``."""
+        names = self._inventory.renames.all_names(service)
+        outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
+        own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
+        settings = self._inventory.services.get(service)
+        sources = settings.uptime_from if settings else ALL_SOURCES
+        return [outage.measurement for outage in own if outage.source in sources]
+
+    def take_unsaved(self) -> tuple[RecordedOutage, ...]:
+        """Return the outages that have changed since the last call."""
+        unsaved = tuple(self._unsaved)
+        self._unsaved = []
+        return unsaved
+
+    def _all_outages(self) -> list[RecordedOutage]:
+        return [outage for by_id in self.outages.values() for outage in by_id.values()]
+
+    # --- Corrections ---
+
+    def record_loss(self) -> None:
+        """Start the record afresh, because outages may have been lost from the database.
+
+        Uptime up to the latest report is estimated from now on. The outages that are still in memory are saved again.
+        """
+        last_report_at = max((end for _, end in self.watched.running), default=NEVER)
+        self.watched = WatchedTime(estimated_until=last_report_at)
+        self._unsaved = self._all_outages()
+
+    def retract(self, cut_off: CutOff) -> None:
+        """Take back the downtime that began with the false failures of a cut-off, and keep what came after it.
+
+        A *cut-off* is a time in which the machine that runs the alarm engine had lost its network, so that its own
+        probes failed.
+        """
+        for outage in self._all_outages():
+            began_in_cut_off = any(cut_off.covers(host, outage.started_at) for host in outage.hosts)
+            if began_in_cut_off:
+                real = tuple(stretch for stretch in outage.stretches if stretch.start >= cut_off.until)
+                self.record_outage(msgspec.structs.replace(outage, stretches=real))
+
+    def prune(self) -> None:
+        """Forget old spans and outages.
+
+        Age is measured in the time for which canaries have run, so a clock that jumps ahead loses nothing.
+        """
+        self.watched.keep(start=self._start_of_last(RETENTION_SECONDS), end=inf)
+        oldest = self._start_of_last(MEMORY_SECONDS)
+        for outage in self._all_outages():
+            if outage.ended_at < oldest:
+                del self.outages[outage.service][outage.id]
+
+    def _start_of_last(self, running_seconds: float) -> float:
+        """Return the time at which the last ``running_seconds`` of the canaries' running time began, skipping gaps.
+
+        If they have not run that long yet, return ``NEVER``, which is earlier than every real time.
+        """
+        for start, end in reversed(self.watched.running):
+            if end - start >= running_seconds:
+                return end - running_seconds
+            running_seconds -= end - start
+        return NEVER

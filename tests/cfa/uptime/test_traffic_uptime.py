@@ -1,0 +1,142 @@
+"""One figure from checks, servers and clients: recorded outages, and scattered failures from the ledger."""
+
+import pytest
+from msgspec.structs import replace
+
+from cfa.services.reading import read_shares
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.planned import PlannedWork
+from cfa.uptime.record import WatchedTime
+from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.totals import sum_rows
+from tests.cfa.uptime.uptime_support import END, START, WATCHED, blip, clients, inventory_of, outage, row, servers
+
+
+async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclusions=(), **settings):
+    class Ledger:
+        async def totals(self, kind, start, end, parts="all"):
+            return sum_rows(kind, [each for each in rows if start <= each.start < end])
+
+    record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)
+    book = UptimeBook(inventory_of(**settings), record, END, exclusions)
+    await read_shares(book, Ledger(), START, END)
+    return book.timeline("shop")
+
+
+async def downtime(*evidence, **options):
+    timeline = await timeline_of(*evidence, **options)
+    seconds = timeline.uptime(START, END, 0.999).downtime_seconds
+    assert sum(each.downtime_seconds for each in timeline.rows(START, END)) == pytest.approx(seconds, abs=0.001)
+    assert sum(each.seconds for each in timeline.stretches(START, END)) == pytest.approx(seconds, abs=0.001)
+    return seconds
+
+
+async def test_an_outage_that_all_sources_see_is_one_row_with_the_worst_of_each_moment():
+    outages = [outage("clients", 90, 170, 0.5), outage("checks", 100, 160), outage("servers", 100, 160, 0.2)]
+    timeline = await timeline_of([servers(0, 900, 100), clients(0, 500, 500)], outages)
+    (only,) = timeline.rows(START, END)
+    assert (only.downtime_seconds, only.seen_by, only.summary) == (70, ("checks", "servers", "clients"), "100% failed")
+
+
+async def test_returns_and_other_incidents_keep_their_own_rows():
+    returns = [outage(source, at, at + 40) for at in (100, 160) for source in ("checks", "servers")]
+    timeline = await timeline_of([], [outage("checks", 0, 1000, 0.01, incident="i-0"), *returns])
+    assert [(each.incident, each.downtime_seconds) for each in timeline.rows(START, END)] == [
+        ("i-0", 9.2),
+        ("i-1", 40),
+        ("i-1", 40),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("sources", "seconds"), [(("checks",), 20), (("servers",), 43), (("clients",), 6), (("checks", "clients"), 26)]
+)
+async def test_only_the_chosen_sources_count(sources, seconds):
+    outages = [outage("checks", 0, 20), outage("servers", 100, 140)]
+    assert await downtime([servers(5, 99, 1), clients(5, 98, 2)], outages, uptime_from=sources) == seconds
+
+
+async def test_each_interval_costs_the_failed_share_of_its_worse_source():
+    assert await downtime([servers(0, 90, 10), clients(0, 1_000_000, 0), servers(1, 99, 1), clients(1, 80, 20)]) == 90
+
+
+async def test_one_failure_at_night_costs_ten_seconds():
+    assert await downtime([servers(0, 0, 1)]) == 10
+
+
+async def test_a_retry_storm_and_its_late_count_add_nothing_to_their_outage():
+    rows = [servers(0, 270, 3000), servers(1, 300, 1000), servers(2, 99, 1)]
+    assert await downtime(rows, [outage("checks", 260, 290)]) == 33
+
+
+async def test_a_count_after_a_gap_in_the_scrapes_is_not_charged_again():
+    watched = replace(WATCHED, traffic={"shop": [(START, START + 100), (START + 900, END)]})
+    assert await downtime([servers(3, 1040, 60)], [outage("checks", 100, 160)], watched=watched) == 60
+
+
+@pytest.mark.parametrize(("tiny", "seconds"), [((10, 12), 150), ((0, 6000, 0.002), 161.4)])
+async def test_a_tiny_outage_does_not_hide_a_large_loss(tiny, seconds):
+    assert await downtime([servers(0, 500, 500)], [outage("checks", *tiny)]) == seconds
+
+
+@pytest.mark.parametrize(("first", "second", "seconds"), [(2, 0, 6), (10, 0, 10), (2, 4, 6), (0, 6, 6), (6, 6, 12)])
+async def test_a_blip_is_taken_off_once_wherever_it_was_counted(first, second, seconds):
+    rows = [servers(0, 300 - first, first), servers(1, 300 - second, second)]
+    assert await downtime(rows, [blip(290, 296)]) == seconds
+
+
+async def test_a_lone_client_costs_nothing_and_hides_nothing():
+    lone = [outage("clients", 0, 900, 0.0)]
+    assert (await timeline_of([clients(0, 95, 5), clients(3, 99, 1)], lone)).rows(START, END) == []
+    assert await downtime([clients(0, 94, 6), servers(0, 99, 1), clients(1, 50, 50)], lone) == 3 + 120
+
+
+async def test_our_own_probes_neither_dilute_nor_add_failures():
+    probes = [row(0, 298, 2), row(0, 2, 0, level=Level.CONFIRM)]
+    counted = [servers(0, 170, 31, "shop/checkout", zone=zone) for zone in ("az1", "az2")]
+    assert await downtime(probes + counted, probed_parts={"shop": "checkout"}) == 180
+
+
+async def test_probes_that_the_servers_did_not_count_take_nothing_off():
+    probed = {"shop": "checkout"}
+    assert await downtime([row(0, 290, 10), servers(0, 90, 10, "shop/cart")], probed_parts=probed) == 30
+    unanswered = replace(row(0, 0, 0), counts={Outcome.TIMEOUT: 10})
+    assert await downtime([unanswered, servers(0, 90, 10, "shop/checkout")], probed_parts=probed) == 30
+
+
+async def test_time_that_was_not_scraped_is_unwatched_but_an_older_past_has_figures():
+    watched = WatchedTime(traffic={"shop": [(START + 700, START + 760)]})
+    timeline = await timeline_of([servers(0, 90, 10), servers(2, 50, 50)], watched=watched)
+    figures = timeline.uptime(START, END, 0.999)
+    assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (360, 60, False)
+
+
+async def test_a_count_that_does_not_say_what_time_it_covers_stands_for_its_interval():
+    assert await downtime([servers(0, 95, 5)], watched=WatchedTime(traffic={"shop": [(START, START + 1)]})) == 15
+
+
+async def test_an_estimated_outage_is_charged_once():
+    rows = [row(0, 240, 60), servers(0, 240, 600)]
+    assert await downtime(rows, watched=WatchedTime()) == 60
+    assert await downtime(rows, [outage("servers", 100, 150)], watched=WatchedTime()) == 60
+
+
+async def test_healthy_traffic_does_not_prolong_an_outage_while_no_canary_runs():
+    watched = replace(WATCHED, running=[(START, START + 100), (START + 500, END)])
+    assert await downtime([], [outage("checks", 80, 520)], watched=watched) == 40
+
+
+async def test_a_window_applies_to_outages_to_the_second_and_to_scattered_failures_in_proportion():
+    rows = [replace(servers(0, 200, 100), excluded=True)]
+    windows = [PlannedWork(START + 30, START + 60, {"service": "shop"})]
+    assert await downtime(rows, windows=windows) == 90
+    assert await downtime(rows, [outage("servers", 0, 100)], windows=windows) == 70
+
+
+async def test_an_exclusion_of_one_part_leaves_the_other_parts_and_the_other_times():
+    rows = [replace(servers(0, 0, 100), excluded=True), servers(0, 190, 10, "shop/elm")]
+    exclusions = [LedgerExclusion(1, START + 30, START + 60, {"table": "shop/acme"}, in_force=True)]
+    assert await downtime(rows, exclusions=exclusions) == 90 + 10
+    assert await downtime([], [outage("servers", 0, 100, scope={"table": "shop/acme"})], exclusions=exclusions) == 70
+    assert await downtime(rows) == 10  # history files have only the flag
