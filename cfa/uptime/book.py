@@ -1,6 +1,6 @@
 """Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
 
-There are two sources. The alarm engine's *record* holds outages to the second, and is used for all times at which the
+Results are kept twice. The alarm engine's *record* holds outages to the second, and is used for all times at which the
 engine was running. The collector's database, the *ledger*, has only the counts of good and bad results for each
 five-minute interval. It is used for the other times, and for the failed requests that belong to no outage.
 
@@ -17,7 +17,7 @@ import msgspec
 from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
 from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
-from cfa.uptime.evidence import Evidence
+from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork, excluded_spans, planned_work
@@ -136,26 +136,25 @@ class UptimeBook:
 
     def timeline(self, service: str) -> Timeline:
         """Return a service's timeline, by the sources that count for its uptime."""
-        return self.evidence(service, self.sources_of(service)).timeline()
+        return Timeline(self.evidence(service, self.sources_of(service)))
 
     def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
         """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
         evidence = self.evidence(service, [source])
         # An outage is on record before the ledger's counts of it have been read.
         unknown = subtract(silent, union((each.started_at, each.ended_at) for each in evidence.outages))
-        return replace(evidence, traffic_time=subtract(evidence.traffic_time, unknown)).timeline()
+        return Timeline(replace(evidence, traffic_time=subtract(evidence.traffic_time, unknown)))
 
-    def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> Evidence:
+    def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         """Return what these sources know about a service."""
         names = self.inventory.renames.all_names(service)
         outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
-        evidence = Evidence(
+        evidence = UptimeEvidence(
             service=service,
             outages=outages,
             planned=self._planned_work_of(names),
             checked_time=self._recorded_time(names) if "checks" in sources else [],
             estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
-            requests={},
         )
         if not self._has_traffic(service, sources):
             return evidence

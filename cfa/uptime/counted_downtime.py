@@ -1,6 +1,11 @@
 """Turn one source's counts into downtime: the failed share of the service's requests, minute by minute (pure).
 
-Counts arrive late, so the latest minutes of an outage are computed again at each tick.
+Counts arrive late, so the latest minutes of an outage are computed again at each tick of ten seconds.
+
+A *count* is the increase of a counter between two samples, so its requests were made at unknown moments in between. Its
+failures are spread evenly over that time, unless another source knows better. Suppose that half of a minute's requests
+have failed, and all checks were down for its first 30 s. The failures are then dated to those 30 s. Spread over the
+minute, they would add 15 s beside the outage of the checks.
 """
 
 from collections.abc import Iterable, Sequence

@@ -1,30 +1,32 @@
-"""Hold everything that is known about a service, or about one of its parts, and make its timeline (pure)."""
+"""Hold everything that is known about a service, or about one of its parts (pure)."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.statistics.spans import Span, union
-from cfa.uptime.ledger.estimate import CLIENTS, SourceCounts
-from cfa.uptime.ledger.interval_shares import IntervalShares, worst_shares
+from cfa.uptime.ledger.estimate import SourceCounts
+from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage
-from cfa.uptime.scattered import as_first_dated, without_excluded, without_explained, without_lone_client
-from cfa.uptime.timeline import Timeline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Evidence:
+class UptimeEvidence:
     """The findings of the sources that count for an uptime."""
 
     service: str
-    outages: Sequence[RecordedOutage]
-    planned: Sequence[PlannedWork]
-    checked_time: Sequence[Span]
+    outages: Sequence[RecordedOutage] = ()
+    """Each source's own record of each outage."""
+    inferred_outages: Sequence[RecordedOutage] = ()
+    """For a part, what it is taken to have had of the outages that do not name it (:mod:`cfa.uptime.part_outages`)."""
+    planned: Sequence[PlannedWork] = ()
+    """The excluded maintenance. Its scope is empty, unless it is limited to a zone, an address, a check or a part."""
+    checked_time: Sequence[Span] = ()
     """The times in which the engine recorded the results of checks."""
-    estimated: IntervalShares
+    estimated: IntervalShares = NO_SHARES
     """The failed probes of the other times."""
-    requests: Mapping[int, SourceCounts]
+    requests: Mapping[int, SourceCounts] = field(default_factory=dict)
     """The failed requests in the ledger, by source."""
     traffic_time: Sequence[Span] = ()
     """The times in which servers or clients were read."""
@@ -36,24 +38,22 @@ class Evidence:
     lone_client_share: float = LONE_CLIENT_SHARE
     """The times in which a lone client failed, and the largest share of these requests that it can have made."""
 
-    def timeline(self) -> Timeline:
-        """Return the watched time and the downtime."""
-        counted = self._counted_shares()
-        return Timeline(
-            self.service, self.checked_time, self.outages, self.planned, estimated=self.estimated, counted=counted
-        )
+    @property
+    def probed_time(self) -> Sequence[Span]:
+        """The times in which checks had results, recorded or not."""
+        return _joined(self.checked_time, self.estimated.watched)
 
-    def _counted_shares(self) -> IntervalShares:
-        """Return the share of failed requests in each of the ledger's intervals, by the worse of servers and clients."""
-        watched = self.traffic_time
-        if not self.requests:
-            return IntervalShares(watched)
-        wholly_planned = union((work.start, work.end) for work in self.planned if not work.scope)
-        of_each_source = []
-        for source, counts in self.requests.items():
-            failures = without_excluded(counts.failures, counts.flagged, watched, self.excluded_time, wholly_planned)
-            if source in CLIENTS:
-                failures = without_lone_client(failures, self.lone_client_time, watched, self.lone_client_share)
-            of_each_source.append(failures)
-        moved = as_first_dated(self.outages, self.repeated_time)
-        return without_explained(IntervalShares(watched, worst_shares(of_each_source)), moved)
+    @property
+    def watched_time(self) -> Sequence[Span]:
+        """The times in which any source had results."""
+        return _joined(self.probed_time, self.traffic_time)
+
+    @property
+    def wholly_planned_time(self) -> list[Span]:
+        """The times of planned work on the whole service."""
+        return union((work.start, work.end) for work in self.planned if not work.scope)
+
+
+def _joined(spans: Sequence[Span], others: Sequence[Span]) -> Sequence[Span]:
+    """Return the times that are in either. Most services have only one of the two, and need no merge."""
+    return union([*spans, *others]) if spans and others else spans or others

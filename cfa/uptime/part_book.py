@@ -85,13 +85,14 @@ class PartBook:
         has_requests = bool(requests) or self._is_named(part)
         evidence = replace(
             self._shared,
-            outages=[*self._shared.outages, *self._of_traffic.of_part(part, requests)],
+            outages=[*self._shared.outages, *self._of_traffic.measured_for(part)],
+            inferred_outages=self._of_traffic.inferred_for(part, requests),
             planned=list(self._planned_work_of(part)),
             requests={source: own.shares() for source, own in requests.items() if own.starts.size},
             traffic_time=self._shared.traffic_time if has_requests else (),
             lone_client_share=1.0,  # a small client may make all the requests of one tenant
         )
-        return evidence.timeline()
+        return Timeline(evidence)
 
     def _planned_work_of(self, part: str) -> Iterator[PlannedWork]:
         """Yield the work on the service, and that on this part. To a part, work on it is work on the whole."""

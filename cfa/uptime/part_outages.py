@@ -1,19 +1,18 @@
 """Turn a service's recorded outages of traffic into those of one part (pure).
 
-An outage *names* the parts whose own failure the test has found, and has their downtime. Any other part is charged
-only if the ledger has failures of its own. It then gets the outage's times, and a share in proportion: if a tenth of
-the service's requests failed in five minutes, and a twentieth of the part's, it gets half the service's downtime.
+An outage *names* the parts whose own failure the detector has found, and has *measured* their downtime. That of any
+other part is *inferred*, if the ledger has failures of its own. It gets the outage's times, and a share in proportion:
+if a tenth of the service's requests failed in five minutes, and a twentieth of the part's, it gets half the downtime.
 So retries and excluded windows are treated as they are for the service.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from cfa.statistics.spans import Stretch, seconds_between, worst_of
-from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.ledger.estimate import MIN_REQUESTS, TRAFFIC_SOURCES, SourceCounts
 from cfa.uptime.ledger.interval_shares import columns_between
 from cfa.uptime.ledger.part_counts import PartRequests
@@ -75,18 +74,17 @@ class TrafficOutages:
         for (start, service_share), stretches in by_interval.items():
             self._intervals[source][start].append(_OutageInterval(outage, stretches, service_share))
 
-    def of_part(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
-        """Return the outages as this part had them. They say nothing about any other part."""
-        named = [_with_downtime(outage, outage.parts[part]) for outage in self.naming.get(part, ())]
-        unnamed = self._in_proportion(part, requests)
-        return [*named, *(outage for outage in unnamed if not _is_measured_by(named, outage))]
+    def measured_for(self, part: str) -> list[RecordedOutage]:
+        """Return the outages that name a part, each with only that part's downtime."""
+        return [_with_downtime(outage, outage.parts[part]) for outage in self.naming.get(part, ())]
 
     def _is_named_in(self, part: str, source: int, start: int) -> bool:
         """Return whether an outage of the part's own explains the failures that a source has counted in an interval."""
         own = (outage for outage in self.naming.get(part, ()) if outage.source == TRAFFIC_SOURCES[source])
         return any(seconds_between(outage.parts[part], start, start + INTERVAL_SECONDS) for outage in own)
 
-    def _in_proportion(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
+    def inferred_for(self, part: str, requests: Mapping[int, PartRequests]) -> list[RecordedOutage]:
+        """Return the outages that do not name a part, each with a downtime in proportion to the part's failures."""
         by_outage: dict[str, list[Stretch]] = defaultdict(list)
         for source, own in requests.items():
             intervals = self._intervals[source]
@@ -112,12 +110,6 @@ def _may_include(outage: RecordedOutage, part: str) -> bool:
         return False
     is_of_another = "table" in outage.scope and part_of(outage.scope["table"]) != part
     return part not in outage.parts and not is_of_another
-
-
-def _is_measured_by(named: Iterable[RecordedOutage], unnamed: RecordedOutage) -> bool:
-    """Return whether the other source has named the part for the same fault, and so has better times."""
-    named_seconds = sum(seconds_between(each.stretches, unnamed.started_at, unnamed.ended_at) for each in named)
-    return sum(stretch.seconds for stretch in unnamed.stretches) <= SAME_FAULT_FACTOR * named_seconds
 
 
 def _with_downtime(outage: RecordedOutage, stretches: Sequence[Stretch]) -> RecordedOutage:

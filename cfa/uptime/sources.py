@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from cfa.statistics.spans import Span, subtract, union
 from cfa.uptime.book import UptimeBook
+from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CLIENTS, SERVERS
-from cfa.uptime.ledger.interval_shares import NO_SHARES
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
@@ -48,7 +48,7 @@ def sources_of(book: UptimeBook, service: str) -> list[Source]:
         if counted[name]:
             timelines[name] = book.source_timeline(service, name, _silent_times(counted[name], counted_by_any))
         else:
-            timelines[name] = Timeline(service, [], [], [], estimated=NO_SHARES, counted=NO_SHARES)
+            timelines[name] = Timeline(UptimeEvidence(service=service))
     return [Source(name, timeline, name in settings.uptime_from) for name, timeline in timelines.items()]
 
 

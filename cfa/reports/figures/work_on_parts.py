@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from cfa.reports.model.report import Downtime, Report
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.timeline import DowntimeRow
+from cfa.uptime.timeline import DowntimeRow, Timeline
 
 
 def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
@@ -23,7 +23,7 @@ def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
             lines.append(line)
             rows += own_rows
             continue
-        common = replace(evidence, planned=common_work).timeline()
+        common = Timeline(replace(evidence, planned=common_work))
         figures = common.uptime(report.start, report.end, line.objective)
         lines.append(replace(line, planned_downtime_seconds=figures.planned_downtime_seconds))
         rows += _with_planned_downtime_of(common.rows(report.start, report.end), own_rows)

@@ -64,8 +64,8 @@ FAULTS = {
         "self.starts_at",
     ),
     "an_excluded_window_counts": Fault(
-        "cfa.uptime.timeline:Timeline._cut",
-        "seen = subtract(seen, excluded)",
+        "cfa.uptime.pieces:split_at_planned_work",
+        "spans = subtract(spans, excluded)",
         "pass",
     ),
     "any_restart_excuses_a_job": Fault(

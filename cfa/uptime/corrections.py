@@ -1,0 +1,158 @@
+"""Charge each failure once, however many sources have seen it (pure).
+
+:func:`charge` applies the corrections in order, in the same way to a service and to one of its parts. The result is
+the recorded outages, plus the estimated downtime, plus the scattered failures.
+
+The examples give times in seconds, and "0–60 at 0.5" is a stretch. The ledger's intervals are 0–300, 300–600 and so on.
+"""
+
+from collections.abc import Sequence
+from math import inf
+from typing import Literal, NamedTuple
+
+from cfa.statistics.spans import Span, Stretch, clip, seconds_between, subtract
+from cfa.uptime.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
+from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.ledger.estimate import CLIENTS
+from cfa.uptime.ledger.interval_shares import IntervalShares, worst_shares
+from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
+from cfa.uptime.record import RecordedOutage
+from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
+
+
+class LedgerDowntime(NamedTuple):
+    """Downtime that is known only by five-minute intervals: all of it, and what lies outside planned work.
+
+    It is ``estimated`` from failed probes, or ``counted`` from scattered failed requests.
+    """
+
+    kind: Literal["estimated", "counted"]
+    total: IntervalShares
+    unplanned: IntervalShares
+
+
+class Charges(NamedTuple):
+    """Downtime in which no failure is counted twice. ``pieces`` are what is left of the ``outages``, in order."""
+
+    outages: Sequence[RecordedOutage] = ()
+    pieces: Sequence[Piece] = ()
+    from_ledger: Sequence[LedgerDowntime] = ()
+
+
+def charge(evidence: UptimeEvidence) -> Charges:
+    """Return the downtime that the evidence amounts to."""
+    if not (evidence.outages or evidence.inferred_outages or evidence.estimated.failures.size or evidence.requests):
+        return Charges()  # most of ten thousand services have nothing to correct
+
+    # --- Recorded outages ---
+
+    # 1. A part's measured downtime replaces an inferred one, unless that is over 1.5 times as much.
+    #    The servers measured 60 s for acme. 80 s inferred from the clients' outage are dropped; 100 s would stay.
+    inferred = [each for each in evidence.inferred_outages if not _is_measured(each, evidence.outages)]
+    outages = [*evidence.outages, *inferred]
+
+    # 2. An outage counts only while its own kind of source, checks or traffic, had results.
+    #    Checks are down 0–100, but no canary ran 40–70. That leaves 70 s, even if the servers were read throughout.
+    measurements = _while_watched(outages, evidence)
+
+    # 3. Single failed probes and failed requests measure the same partial failure, so only one of the two counts.
+    #    Servers have 0–300 at 0.1, and 30 single probes of a second each fail. That is 30 s, and not 57 s.
+    downtime = charged_once(measurements)
+
+    # 4. Downtime within planned work is set apart, and does not count against the uptime.
+    #    Down 0–100, with work planned for 0–60: 60 s are planned, and 40 s count.
+    pieces = split_at_planned_work(outages, downtime, evidence)
+
+    # 5. At each moment, only the highest share of any source counts.
+    #    Checks have 0–60 at 1, servers 0–100 at 0.5, and clients 0–120 at 0.25. That is 60 + 20 + 5 = 85 s.
+    pieces = worst_at_each_moment(pieces)
+
+    # --- Estimated downtime: the ledger's failed probes, for the times in which no checks were recorded ---
+
+    from_ledger = []
+    planned_time = evidence.wholly_planned_time
+    estimated = evidence.estimated
+    if estimated.failures.size:
+        # 6. What servers and clients have recorded for the same time is taken off.
+        #    The probes of 0–300 amount to 90 s, and the servers have recorded 60 s. The estimate adds 30 s.
+        estimated = less_charged(estimated, _traffic_downtime(pieces, estimated.watched))
+
+        # 7. Planned work is blamed first.
+        #    The probes of 0–300 amount to 150 s, and work was planned for 0–120. Then 30 s count.
+        from_ledger.append(LedgerDowntime("estimated", estimated, unplanned=estimated.outside(planned_time)))
+
+    # --- Scattered failures: the ledger's failed requests, as far as nothing above accounts for them ---
+
+    # An interval starts out with its failed share of its watched seconds. With fewer than 30 requests, it is taken to
+    # have had 30. So 30 failures in 1,000 requests are 9 s, and the failure of the only request is 10 s.
+    watched = evidence.traffic_time
+    of_each_source = []
+    for source, counts in evidence.requests.items():
+        # 8. Failures that are excluded for only a zone or a part are taken off, in proportion to the excluded time.
+        #    0–300 has 30 s, of which 15 s are in a zone that is excluded for 0–60. That leaves 30 − 15 ÷ 5 = 27 s.
+        failures = without_excluded(counts.failures, counts.flagged, watched, evidence.excluded_time, planned_time)
+
+        # 9. A small client that fails alone is no downtime. It may have made a tenth of a service's requests, and all
+        #    of a part's. If the clients count 15 % at such a time, the service is left with 5 %, or 15 s.
+        if source in CLIENTS:
+            failures = without_lone_client(failures, evidence.lone_client_time, watched, evidence.lone_client_share)
+        of_each_source.append(failures)
+
+    if any(failures.size for failures in of_each_source):
+        # 10. In each interval, only the worse of servers and clients counts. Of 3 s and 6 s, that is 6 s.
+        scattered = IntervalShares(watched, worst_shares(of_each_source))
+
+        # 11. If the clock is set back, an open outage moves with it, but the ledger's counts of it stay.
+        #     Down 900–960, and then the clock is set to 60. The outage is now 0–60, and 900–1200 adds nothing.
+        scattered = without_explained(scattered, as_first_dated(outages, evidence.repeated_time))
+
+        # 12. Callers retry, and counts come late. So an interval within a minute of an outage adds nothing, unless it
+        #     has over 20 times that outage's downtime. Down 100–110, and 0–300 has 150 s: only the 10 s count.
+        #     A blip of under ten seconds explains no retries.
+        of_outages = [piece.stretch for piece in pieces if not _is_short_blip(piece.outage)]
+        of_outages += estimated.stretches([(-inf, inf)])
+        scattered = without_explained(scattered, of_outages)
+
+        # 13. From the intervals that remain, the downtime that is charged already is taken off.
+        #     Down 100–110, and 0–300 has 240 s: the interval adds 230 s.
+        of_blips = [piece.stretch for piece in pieces if _is_short_blip(piece.outage)]
+        scattered = less_charged(scattered, [*of_outages, *of_blips])
+
+        # 14. Planned work excuses scattered failures in proportion to its time.
+        #     0–300 has 30 s, and work was planned for 0–60. Then 24 s count.
+        unplanned = IntervalShares(subtract(watched, planned_time), scattered.failures)
+        from_ledger.append(LedgerDowntime("counted", scattered, unplanned))
+
+    return Charges(outages, pieces, from_ledger)
+
+
+def _is_measured(inferred: RecordedOutage, outages: Sequence[RecordedOutage]) -> bool:
+    """Return whether the other source of traffic has named the part for the same fault, and so has better times."""
+    named = [outage for outage in outages if outage.source != "checks"]
+    measured_seconds = sum(seconds_between(each.stretches, inferred.started_at, inferred.ended_at) for each in named)
+    inferred_seconds = sum(stretch.seconds for stretch in inferred.stretches)
+    return inferred_seconds <= SAME_FAULT_FACTOR * measured_seconds
+
+
+def _while_watched(outages: Sequence[RecordedOutage], evidence: UptimeEvidence) -> list[Measurement]:
+    probed_time = evidence.probed_time
+    measurements = []
+    for outage in outages:
+        watched = probed_time if outage.source == "checks" else evidence.traffic_time
+        measurements.append(outage.measurement.within(watched))
+    return measurements
+
+
+def _traffic_downtime(pieces: Sequence[Piece], times: Sequence[Span]) -> list[Stretch]:
+    """Return the downtime that servers and clients have recorded within these times."""
+    inside = []
+    for piece in pieces:
+        if piece.outage.source != "checks":
+            inside += piece.cut_to(clip(times, *piece.stretch.span))
+    return [piece.stretch for piece in inside]
+
+
+def _is_short_blip(outage: RecordedOutage) -> bool:
+    # In a longer blip, callers retry as they do in an outage.
+    return outage.is_blip and outage.ended_at - outage.started_at < SHORT_BLIP_SECONDS
