@@ -5,48 +5,16 @@ import datetime as dt
 import io
 import re
 from collections.abc import Iterator
-from dataclasses import MISSING, dataclass, fields
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.public_fields import OUTAGE_COLUMNS
 from cfa.reports.model.report import (
-    AvailabilityFigure,
-    CoverageLine,
-    DayLine,
-    IntervalLine,
-    JobRuns,
-    LatencyLine,
-    LocationLine,
     Report,
-    ServiceUptime,
-    TotalLine,
 )
-from cfa.reports.model.trend_model import WeekTrend
-from cfa.uptime.part_book import PartUptime
+from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
-TABLES: dict[str, tuple[str, type]] = {
-    "totals": ("totals", TotalLine),
-    "figures": ("figures", AvailabilityFigure),
-    "days": ("days", DayLine),
-    "latency": ("latency", LatencyLine),
-    "intervals": ("timeline", IntervalLine),
-    "coverage": ("coverage", CoverageLine),
-    "incidents": ("incidents", ReportedIncident),
-    "outages": ("outages", Outage),
-    "weeks": ("weeks", WeekTrend),
-    "locations": ("locations", LocationLine),
-    "uptime": ("uptime", ServiceUptime),
-    "runs": ("runs", JobRuns),
-    "parts": ("parts", PartUptime),
-}
-"""File name suffixes, mapped to the attribute of the report that holds the rows, and to their type."""
-TIME_COLUMNS = ("start", "began_at", "paged_at", "ended_at", "acknowledged_at", "closed_at", "episodes")
-"""Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
-FIRST_TRAILING = {"incidents": "failing_seconds", "outages": "downtime_seconds", "weeks": "uptime"}
-"""From these on, columns go after the ``_utc`` columns, because programs may read the earlier ones by position."""
-JSON_ONLY = ("outages", "planned", "own_notes", "published")
 RATIO_COLUMNS = (
     "ratio",
     "low",
@@ -75,35 +43,37 @@ class SheetColumn:
 
 
 def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
-    """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
-    for table, (attribute, row_type) in TABLES.items():
-        columns, times, last = [], [], list[SheetColumn]()
-        rows, own_fields = (
-            getattr(report, attribute),
-            [field for field in fields(row_type) if field.name not in JSON_ONLY],
-        )
-        if report.public and not rows and table not in ("uptime", "outages"):
+    """Yield each table's name and columns, even if it has no rows."""
+    for name, table in TABLES.items():
+        rows = getattr(report, table.attribute)
+        if report.public and not rows and name not in ("uptime", "outages"):
             continue
-        for field in sorted(own_fields, key=lambda candidate: candidate.default is not MISSING):
-            name, hint = field.name, field.type
+        hints = {field.name: field.type for field in fields(table.row_type)}
+        columns = []
+        for column in table.columns:
+            field = column.removesuffix(UTC_SUFFIX)
             # A withheld column stays, without values, because programs may read the others by position.
-            is_withheld = report.public and table == "outages" and name not in OUTAGE_COLUMNS
-            values = [None if is_withheld else getattr(row, name) for row in rows]
-            kind = next(
-                (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
-            )
-            column = SheetColumn(name, kind, [_to_text(value) for value in values] if kind is str else values)
-            if last or name == FIRST_TRAILING.get(table):
-                last.append(column)
-            else:
-                columns.append(column)
-            if name in TIME_COLUMNS:
-                times.append(
-                    SheetColumn(
-                        f"{name}_utc", str if kind is str else dt.datetime, [_to_utc(value) for value in values]
-                    )
-                )
-        yield table, columns + times + last
+            is_withheld = report.public and name == "outages" and field not in OUTAGE_COLUMNS
+            values = [None if is_withheld else getattr(row, field) for row in rows]
+            columns.append(_build_column(column, _kind_of(hints[field]), values))
+        yield name, columns
+
+
+def _kind_of(hint: object) -> type:
+    """Return the type in which a field with this type hint is exported."""
+    for kind in (bool, int, float):
+        if hint in (kind, kind | None):
+            return kind
+    return str
+
+
+def _build_column(name: str, kind: type, values: list[Any]) -> SheetColumn:
+    if name.endswith(UTC_SUFFIX):
+        # A field with several times, such as an incident's episodes, stays text.
+        return SheetColumn(name, str if kind is str else dt.datetime, [_to_utc(value) for value in values])
+    if kind is str:
+        return SheetColumn(name, str, [_to_text(value) for value in values])
+    return SheetColumn(name, kind, values)
 
 
 def _to_text(value: Any) -> Any:

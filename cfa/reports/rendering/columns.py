@@ -1,0 +1,242 @@
+"""List the tables that a report exports, and their columns (pure).
+
+Programs may read the columns by position, so a new one goes at the end of its table.
+"""
+
+from typing import NamedTuple
+
+from cfa.reports.model.incidents import Outage, ReportedIncident
+from cfa.reports.model.report import (
+    AvailabilityFigure,
+    CoverageLine,
+    DayLine,
+    IntervalLine,
+    JobRuns,
+    LatencyLine,
+    LocationLine,
+    ServiceUptime,
+    TotalLine,
+)
+from cfa.reports.model.trend_model import WeekTrend
+from cfa.uptime.part_book import PartUptime
+
+UTC_SUFFIX = "_utc"
+"""A column such as ``start_utc`` has the date and time of the field ``start``, which is in epoch seconds."""
+
+
+class ExportedTable(NamedTuple):
+    """``attribute`` is that of the report which holds the rows. The ``columns`` are fields of ``row_type``."""
+
+    attribute: str
+    row_type: type
+    columns: tuple[str, ...]
+
+
+TABLES = {
+    "totals": ExportedTable(
+        attribute="totals",
+        row_type=TotalLine,
+        columns=("vantage", "level", "scope_kind", "scope", "n", "bad", "ratio", "objective", "verdict"),
+    ),
+    "figures": ExportedTable(
+        attribute="figures",
+        row_type=AvailabilityFigure,
+        columns=(
+            "vantage",
+            "scope_kind",
+            "scope",
+            "view",
+            "n",
+            "bad",
+            "excluded",
+            "ratio",
+            "objective",
+            "verdict",
+            "intervals",
+            "empty_intervals",
+            "failing_intervals",
+            "level",
+            "low",
+            "high",
+            "lost_seconds",
+            "credit_percent",
+            "note",
+            "coverage",
+            "of_service",
+        ),
+    ),
+    "days": ExportedTable(
+        attribute="days",
+        row_type=DayLine,
+        columns=("vantage", "level", "scope_kind", "scope", "day", "good", "bad", "ratio", "coverage"),
+    ),
+    "latency": ExportedTable(
+        attribute="latency",
+        row_type=LatencyLine,
+        columns=("vantage", "level", "scope", "limit_ms", "n", "slow", "ratio", "low", "high", "objective", "verdict"),
+    ),
+    "intervals": ExportedTable(
+        attribute="timeline",
+        row_type=IntervalLine,
+        columns=(
+            "vantage",
+            "start",
+            "processed",
+            "errors",
+            "attempted",
+            "good",
+            "bad",
+            "excluded",
+            "version",
+            "level",
+            "start_utc",
+        ),
+    ),
+    "coverage": ExportedTable(
+        attribute="coverage",
+        row_type=CoverageLine,
+        columns=(
+            "zone",
+            "endpoint",
+            "intervals",
+            "observed_intervals",
+            "unobserved_minutes",
+            "attempts",
+            "unobserved",
+            "reasons",
+        ),
+    ),
+    "incidents": ExportedTable(
+        attribute="incidents",
+        row_type=ReportedIncident,
+        columns=(
+            "id",
+            "severity",
+            "state",
+            "scope",
+            "operations",
+            "side",
+            "began_at",
+            "paged_at",
+            "closed_at",
+            "duration_seconds",
+            "summary",
+            "episodes",
+            "began_at_utc",
+            "paged_at_utc",
+            "closed_at_utc",
+            "episodes_utc",
+            "failing_seconds",
+            "tables",
+            "failures",
+            "attempts",
+            "category",
+            "folded_into",
+            "notes",
+            "title",
+            "blip",
+            "is_job",
+            "updates",
+        ),
+    ),
+    "outages": ExportedTable(
+        attribute="outages",
+        row_type=Outage,
+        columns=(
+            "incident",
+            "episode",
+            "service",
+            "began_at",
+            "ended_at",
+            "duration_seconds",
+            "scope",
+            "paged_at",
+            "acknowledged_at",
+            "recovered",
+            "budget_burned",
+            "failure_ratio",
+            "checks",
+            "locations",
+            "began_at_utc",
+            "ended_at_utc",
+            "paged_at_utc",
+            "acknowledged_at_utc",
+            "downtime_seconds",
+            "planned_downtime_seconds",
+            "downtime_kind",
+        ),
+    ),
+    "weeks": ExportedTable(
+        attribute="weeks",
+        row_type=WeekTrend,
+        columns=(
+            "service",
+            "week",
+            "start",
+            "good",
+            "bad",
+            "ratio",
+            "pages",
+            "blips",
+            "start_utc",
+            "uptime",
+            "downtime_seconds",
+            "watched_seconds",
+            "uptime_estimated",
+            "uptime_verdict",
+            "downtime_allowed_seconds",
+            "downtime_budget_remaining",
+        ),
+    ),
+    "locations": ExportedTable(
+        attribute="locations",
+        row_type=LocationLine,
+        columns=("scope_kind", "scope", "location", "n", "bad", "ratio", "p50_ms", "p99_ms", "unobserved_minutes"),
+    ),
+    "uptime": ExportedTable(
+        attribute="uptime",
+        row_type=ServiceUptime,
+        columns=(
+            "service",
+            "objective",
+            "uptime",
+            "uptime_verdict",
+            "downtime_seconds",
+            "downtime_allowed_seconds",
+            "downtime_budget_remaining",
+            "watched_seconds",
+            "planned_seconds",
+            "planned_downtime_seconds",
+            "uptime_estimated",
+            "removed",
+            "has_requests",
+        ),
+    ),
+    "runs": ExportedTable(
+        attribute="runs",
+        row_type=JobRuns,
+        columns=("service", "runs_on_time", "runs"),
+    ),
+    "parts": ExportedTable(
+        attribute="parts",
+        row_type=PartUptime,
+        columns=(
+            "service",
+            "label",
+            "part",
+            "objective",
+            "requests",
+            "failed_requests",
+            "uptime",
+            "uptime_verdict",
+            "downtime_seconds",
+            "downtime_allowed_seconds",
+            "downtime_budget_remaining",
+            "watched_seconds",
+            "planned_seconds",
+            "planned_downtime_seconds",
+            "uptime_estimated",
+        ),
+    ),
+}
+"""The tables, by the name of their sheet and the suffix of their files."""

@@ -1,0 +1,20 @@
+"""The columns of the exported tables keep their positions, and no field is left out by mistake."""
+
+from dataclasses import fields
+from pathlib import Path
+
+from cfa.reports.rendering.columns import TABLES
+
+ONLY_IN_JSON = {"outages", "planned", "own_notes", "published"}
+
+
+def test_released_columns_keep_their_positions():
+    for line in Path(__file__).with_name("released_columns.txt").read_text().splitlines():
+        table, names = line.split(":")
+        released = tuple(names.split())
+        assert TABLES[table].columns[: len(released)] == released
+
+
+def test_every_field_of_a_row_has_a_column():
+    for table in TABLES.values():
+        assert {field.name for field in fields(table.row_type)} - ONLY_IN_JSON <= set(table.columns)
