@@ -16,6 +16,7 @@ from cfa.api.public.days import Calendar, CountsByDay
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
+from cfa.services.refresh import BackgroundRefresh
 from fivenines_core.wire.service_points import STORE, Point
 
 logger = logging.getLogger("cfa.api")
@@ -33,23 +34,21 @@ class DailyCounts:
         self._config, self._store_name, self._tls = config, store_name, tls
         self._counts: dict[str, CountsByDay] = {}
         self._requested_at: dict[str, float] = {}
-        self._refresh: asyncio.Task[None] | None = None
+        self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
     async def get(self, names: Collection[str], calendar: Calendar) -> Mapping[str, CountsByDay]:
         """Return the latest counts by service, waiting briefly for a refresh that is due."""
         now = time.monotonic()
         due = [name for name in names if now - self._requested_at.get(name, -REFRESH_SECONDS) >= REFRESH_SECONDS]
-        if due and (self._refresh is None or self._refresh.done()):
+        if due and self._refresh.is_due:
             self._requested_at |= dict.fromkeys(due, now)
-            self._refresh = asyncio.create_task(self._load(due, calendar))
-            await asyncio.wait({self._refresh}, timeout=WAIT_SECONDS)
+            self._refresh.start(self._load(due, calendar))
+            await self._refresh.wait_briefly()
         return self._counts
 
     async def close(self) -> None:
         """Cancel a refresh that is in progress."""
-        if self._refresh is not None:
-            self._refresh.cancel()
-            await asyncio.wait({self._refresh})
+        await self._refresh.close()
 
     async def _load(self, names: Sequence[str], calendar: Calendar) -> None:
         """Replace the counts of these services with the sum of all readable ledgers; keep them if there is none."""

@@ -7,11 +7,12 @@ import asyncio
 import logging
 import time
 from dataclasses import dataclass
-from math import ceil, inf
+from math import ceil
 
 from cfa.feeds.port import FeedUnavailable
 from cfa.parts.reading import read_part_counts
 from cfa.services.live import LiveUptime
+from cfa.services.refresh import BackgroundRefresh
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, PartUptime, worst_first
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -45,18 +46,15 @@ class LiveParts:
         self._uptime = uptime
         self._service = service
         self._ranking: Ranking | None = None
-        self._task: asyncio.Task[None] | None = None
+        self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._expiry: asyncio.TimerHandle | None = None
-        self._started_at = -inf
-        self._due_at = -inf
         self.problem: str | None = None
 
     async def ranking(self) -> Ranking | None:
         """Start a computation if one is due, and return the latest result, or None if there is none yet."""
-        if self._task is None or (self._task.done() and time.monotonic() >= self._due_at):
-            self._started_at = time.monotonic()
-            self._task = asyncio.create_task(self._update())
-        await asyncio.wait({self._task}, timeout=self._started_at + WAIT_SECONDS - time.monotonic())
+        if self._refresh.is_due:
+            self._refresh.start(self._update())
+        await self._refresh.wait_briefly()
         return self._ranking
 
     def book(self, counts: PartCounts) -> PartBook:
@@ -68,9 +66,7 @@ class LiveParts:
     async def close(self) -> None:
         """Cancel a computation that is in progress."""
         self._keep(None)
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait({self._task})
+        await self._refresh.close()
 
     async def _update(self) -> None:
         rest_seconds = MIN_REST_SECONDS
@@ -86,7 +82,7 @@ class LiveParts:
             self._keep(ranking)
             self.problem = None
             rest_seconds = max(rest_seconds, REST_SECONDS_PER_PART * len(ranking.lines))
-        self._due_at = time.monotonic() + rest_seconds
+        self._refresh.rest(rest_seconds)
 
     def _keep(self, ranking: Ranking | None) -> None:
         self._ranking = ranking

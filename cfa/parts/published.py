@@ -13,6 +13,7 @@ from typing import NamedTuple
 from cfa.feeds.port import FeedUnavailable
 from cfa.parts.reading import add_part_counts
 from cfa.services.live import LOOK_BACK_SECONDS, LiveUptime
+from cfa.services.refresh import BackgroundRefresh
 from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -44,19 +45,16 @@ class PublishedCounts:
         self._parts = parts
         self._settled: _Settled | None = None
         self._counts: PartCounts | None = None
-        self._task: asyncio.Task[None] | None = None
-        self._started_at = -inf
+        self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._read_at = -inf
-        self._due_at = -inf
 
     async def get(self) -> PartCounts | None:
         """Start a read if one is due, and return the latest counts, or None if there are no recent ones."""
         if not self._parts:
             return None
-        if self._task is None or (self._task.done() and time.monotonic() >= self._due_at):
-            self._started_at = time.monotonic()
-            self._task = asyncio.create_task(self._update())
-        await asyncio.wait({self._task}, timeout=self._started_at + WAIT_SECONDS - time.monotonic())
+        if self._refresh.is_due:
+            self._refresh.start(self._update())
+        await self._refresh.wait_briefly()
         return self._counts if time.monotonic() - self._read_at < KEPT_SECONDS else None
 
     async def keep_current(self) -> None:
@@ -67,9 +65,7 @@ class PublishedCounts:
 
     async def close(self) -> None:
         """Cancel a read that is in progress."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait({self._task})
+        await self._refresh.close()
 
     async def _update(self) -> None:
         seconds = 0.0
@@ -79,7 +75,7 @@ class PublishedCounts:
             logger.info("cannot read the ledger for the parts on status pages: %s", error)
         except Exception:
             logger.exception("cannot count the parts on status pages")
-        self._due_at = time.monotonic() + max(MIN_REST_SECONDS, REST_FACTOR * seconds)
+        self._refresh.rest(max(MIN_REST_SECONDS, REST_FACTOR * seconds))
 
     async def _read(self) -> float:
         """Replace the counts, and return the seconds that the unsettled ones took."""

@@ -6,7 +6,6 @@ recorded to the second. Maintenance windows come from the *journal*, the stored 
 out of the figures. From the counts come the *shares*: the fraction that failed in each five minutes.
 """
 
-import asyncio
 import logging
 import time
 from collections.abc import Sequence
@@ -22,6 +21,7 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_shares
+from cfa.services.refresh import BackgroundRefresh
 from cfa.state.database import StateStore
 from cfa.statistics.spans import Span, clip, subtract, union
 from cfa.uptime.book import UptimeBook, UptimeRecord
@@ -68,10 +68,9 @@ class LiveUptime:
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
         self._basis: _Basis | None = None
-        self._refreshed_at = -inf
         self._counted_at = -inf
         self._looked_back_at = -inf
-        self._task: asyncio.Task[None] | None = None
+        self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
     def book(self) -> UptimeBook:
         """Return the book of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
@@ -98,30 +97,22 @@ class LiveUptime:
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""
         await self._read_journal()
-        is_due = time.monotonic() - self._refreshed_at >= REFRESH_SECONDS
-        is_reading = self._task is not None and not self._task.done()
-        if self._ledgers and is_due and not is_reading:
-            self._refreshed_at = time.monotonic()
-            self._task = asyncio.create_task(self._read_ledgers(self._ledgers))
-        if self._task and not self._task.done():
-            # The wait counts from the start of the read, so a slow read does not delay every later request.
-            deadline = self._refreshed_at + WAIT_SECONDS
-            await asyncio.wait({self._task}, timeout=deadline - time.monotonic())
+        if self._ledgers and self._refresh.is_due:
+            self._refresh.start(self._read_ledgers(self._ledgers))
+            self._refresh.rest(REFRESH_SECONDS)
+        await self._refresh.wait_briefly()
 
     async def read_ledger(self) -> CombinedLedgers:
         """Wait until the book has the ledgers' counts, and return the ledgers. Raises ``FeedUnavailable``."""
         await self.refresh()
-        if self._task is not None:
-            await asyncio.wait({self._task})
+        await self._refresh.wait()
         if self._ledgers is None or self._shares is None:
             raise FeedUnavailable("the ledger has not been read")
         return self._ledgers
 
     async def close(self) -> None:
         """Cancel a read that is in progress."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait({self._task})
+        await self._refresh.close()
 
     async def _read_journal(self) -> None:
         """Add the operators' latest actions to the maintenance log.

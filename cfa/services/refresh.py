@@ -1,0 +1,49 @@
+"""Refresh a figure in the background, so that a slow ledger delays no request for long (shell)."""
+
+import asyncio
+import time
+from collections.abc import Coroutine
+from math import inf
+from typing import Any
+
+
+class BackgroundRefresh:
+    """Runs one refresh at a time. Its owner keeps the latest result, and serves that while a refresh takes long."""
+
+    def __init__(self, wait_seconds: float) -> None:
+        self._wait_seconds = wait_seconds
+        self._task: asyncio.Task[None] | None = None
+        self._started_at = -inf
+        self._due_at = -inf
+
+    @property
+    def is_due(self) -> bool:
+        """True if no refresh is running, and the rest is over."""
+        is_running = self._task is not None and not self._task.done()
+        return not is_running and time.monotonic() >= self._due_at
+
+    def start(self, refresh: Coroutine[Any, Any, None]) -> None:
+        """Start a refresh, which must be due."""
+        self._started_at = time.monotonic()
+        self._task = asyncio.create_task(refresh)
+
+    def rest(self, seconds: float) -> None:
+        """Let no further refresh be due for so many seconds from now."""
+        self._due_at = time.monotonic() + seconds
+
+    async def wait_briefly(self) -> None:
+        """Wait for a running refresh. The limit counts from its start, so that it does not delay every later request."""
+        if self._task is not None and not self._task.done():
+            deadline = self._started_at + self._wait_seconds
+            await asyncio.wait({self._task}, timeout=deadline - time.monotonic())
+
+    async def wait(self) -> None:
+        """Wait for a running refresh, however long it takes."""
+        if self._task is not None:
+            await asyncio.wait({self._task})
+
+    async def close(self) -> None:
+        """Cancel a running refresh."""
+        if self._task is not None:
+            self._task.cancel()
+        await self.wait()
