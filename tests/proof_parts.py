@@ -11,6 +11,11 @@ LIVE = ("kills", "deployments", "installations", "traffic", "stack")
 PARTS = (*SIMULATED, *LIVE)
 
 
+def find_proof_files() -> list[Path]:
+    """Return the test files that have proofs."""
+    return [path for path in sorted(Path("tests").rglob("test_*.py")) if "mark.proof" in path.read_text("utf-8")]
+
+
 def names_part(test_file: Path, part: str) -> bool:
     """Return whether a file spells out a part's name. A part collects only such files, because all tests take long to collect."""
     return f'part="{part}"' in test_file.read_text(encoding="utf-8")

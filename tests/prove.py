@@ -1,21 +1,23 @@
 """`make prove`: run the named parts of the proofs, or all of them, and print a table.
 
-A part that passes leaves a stamp beside its log, in a folder named after the source's hash, and is skipped from then on.
+A part that passes leaves a stamp beside its log, and is skipped for as long as its fingerprint stays the same.
 """
 
 import argparse
 import asyncio
-import hashlib
 import shutil
 import subprocess
 import sys
 import time
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
-from tests.proof_parts import LIVE, PARTS, SIMULATED, names_part
+from tests.proof_fingerprints import take_fingerprints
+from tests.proof_parts import LIVE, PARTS, SIMULATED, find_proof_files, names_part
+
+LOGS = Path("build/proofs")
 
 PASSED = "passed"
 PASSED_BEFORE = "passed before"
@@ -47,28 +49,9 @@ class Row:
         return f"{self.part:<15}{self.result:<16}{self.tests:<34}{self.time:>7}"
 
 
-def find_proof_files() -> list[Path]:
-    """Return the test files that have proofs."""
-    return [path for path in sorted(Path("tests").rglob("test_*.py")) if "mark.proof" in path.read_text("utf-8")]
-
-
-def is_unread_documentation(path: Path, proofs: str) -> bool:
-    """Return whether a file is documentation that no proof reads. Proofs name their pages by the path below docs/."""
-    if path.is_relative_to("docs"):
-        return str(path.relative_to("docs")) not in proofs
-    return path.suffix == ".md" and path.parent == Path()
-
-
-def hash_source() -> str:
-    """Hash the names and contents of the working tree's files, committed or not."""
-    command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    names = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.split("\0")
-    proofs = "".join(path.read_text("utf-8") for path in find_proof_files())
-    digest = hashlib.sha256()
-    for path in sorted(map(Path, names)):
-        if path.is_file() and not is_unread_documentation(path, proofs):
-            digest.update(bytes(path) + b"\0" + hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()[:12]
+def locate_log(part: str, fingerprint: str) -> Path:
+    """Return the path of a part's log. Its report and its stamp differ only in the suffix."""
+    return LOGS / part / f"{fingerprint}.log"
 
 
 def build_command(part: str, report: Path) -> list[str]:
@@ -111,9 +94,10 @@ def format_time(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
 
-async def run_part(part: str, folder: Path) -> Row:
-    """Run a part, unless it has passed on the source that the folder is named after."""
-    stamp, report = folder / f"{part}.passed", folder / f"{part}.xml"
+async def run_part(part: str, fingerprint: str) -> Row:
+    """Run a part, unless it has passed with this fingerprint."""
+    log_file = locate_log(part, fingerprint)
+    stamp, report = log_file.with_suffix(".passed"), log_file.with_suffix(".xml")
     if stamp.exists():
         tests, duration = stamp.read_text().splitlines()
         return Row(part, PASSED_BEFORE, tests, duration)
@@ -121,10 +105,11 @@ async def run_part(part: str, folder: Path) -> Row:
     if not command:
         return Row(part, NOT_RUN, "none", format_time(0))
 
-    print(f"{part}: started", flush=True)
+    print(f"{part}: started; its log is {log_file}", flush=True)
+    log_file.parent.mkdir(parents=True, exist_ok=True)
     report.unlink(missing_ok=True)
     began = time.monotonic()
-    with (folder / f"{part}.log").open("w") as log:
+    with log_file.open("w") as log:
         process = await asyncio.create_subprocess_exec(*command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         status = await process.wait()
     duration = format_time(time.monotonic() - began)
@@ -135,7 +120,7 @@ async def run_part(part: str, folder: Path) -> Row:
         result = FAILED
     elif outcomes["skipped"]:  # a program is missing
         result = NOT_RUN
-    elif hash_source() != folder.name:
+    elif take_fingerprints([part])[part] != fingerprint:
         result = SOURCE_CHANGED
     else:
         result = PASSED
@@ -144,14 +129,22 @@ async def run_part(part: str, folder: Path) -> Row:
     return Row(part, result, tests, duration)
 
 
-async def run_parts(parts: list[str], folder: Path) -> list[Row]:
+async def run_parts(fingerprints: dict[str, str]) -> list[Row]:
     """Run the live parts in turn, and beside them the simulated ones, which use the processor while the others wait."""
 
     async def run_in_turn(lane: tuple[str, ...]) -> list[Row]:
-        return [await run_part(part, folder) for part in lane if part in parts]
+        return [await run_part(part, fingerprints[part]) for part in lane if part in fingerprints]
 
     simulated, live = await asyncio.gather(run_in_turn(SIMULATED), run_in_turn(LIVE))
     return simulated + live
+
+
+def withdraw_outdated(rows: list[Row], fingerprints: dict[str, str]) -> list[Row]:
+    """Take back the pass of a part whose page has changed while other parts, which do not read it, were running."""
+    current = take_fingerprints(list(fingerprints))
+    passed = [row.part for row in rows if row.result in (PASSED, PASSED_BEFORE)]
+    outdated = [part for part in passed if current[part] != fingerprints[part]]
+    return [replace(row, result=SOURCE_CHANGED) if row.part in outdated else row for row in rows]
 
 
 def print_problems(log: Path) -> None:
@@ -175,21 +168,20 @@ def main() -> int:
         if not any(names_part(path, part) for part in PARTS):
             parser.error(f"the proofs of {path} are in no part")
 
-    folder = Path("build/proofs", hash_source())
-    folder.mkdir(parents=True, exist_ok=True)
-    print(f"The logs are in {folder}", flush=True)
+    print(f"The logs are in {LOGS}", flush=True)
     began = time.monotonic()
-    rows = asyncio.run(run_parts(parts, folder))
+    fingerprints = take_fingerprints(parts)
+    rows = asyncio.run(run_parts(fingerprints))
+    if any(row.result != PASSED_BEFORE for row in rows):
+        rows = withdraw_outdated(rows, fingerprints)
 
     unproved = [row.part for row in rows if row.result not in (PASSED, PASSED_BEFORE)]
     for part in unproved:
-        if (log := folder / f"{part}.log").exists():
+        if (log := locate_log(part, fingerprints[part])).exists():
             print_problems(log)
     print("", Row("part", "result", "tests", "time"), *rows, sep="\n")
     duration = format_time(time.monotonic() - began)
-    print(
-        f"{len(rows) - len(unproved)} of {len(rows)} parts have passed on source {folder.name}; this run took {duration}."
-    )
+    print(f"{len(rows) - len(unproved)} of {len(rows)} parts have passed on this source; this run took {duration}.")
     return 1 if unproved else 0
 
 

@@ -9,27 +9,52 @@ from pathlib import Path
 
 import pytest
 
-from tests.prove import hash_source
+from tests.proof_fingerprints import take_fingerprints
+from tests.proof_syntax import CACHE
 
 ROOT = Path(__file__).parents[1]
 SETTINGS = "[pytest]\nmarkers =\n  proof\n  simulated\naddopts = -ra -p xdist.plugin\n"
+MARK = "proof"
+"""If the whole decorator were spelled out here, real parts would take this file for one of their proofs."""
 
 
 @pytest.fixture
-def repository(tmp_path, monkeypatch):
+def empty_repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     subprocess.run(["git", "init", "--quiet"], check=True)
     Path("tests").mkdir()
-    for name in ("conftest.py", "proof_parts.py", "prove.py"):
-        shutil.copy(ROOT / "tests" / name, "tests")
     shutil.copy(ROOT / ".gitignore", ".")
+
+
+@pytest.fixture
+def repository(empty_repository):
+    for name in ("conftest.py", "proof_fingerprints.py", "proof_parts.py", "proof_syntax.py", "prove.py"):
+        shutil.copy(ROOT / "tests" / name, "tests")
     Path("pytest.ini").write_text(SETTINGS)
+
+
+def write(file, text):
+    Path(file).parent.mkdir(parents=True, exist_ok=True)
+    Path(file).write_text(text)
+
+
+def fingerprint(part):
+    return take_fingerprints([part])[part]
+
+
+def repeated_after_writing(file, text="new"):
+    """Return which of two parts get a new fingerprint."""
+    parts = ["stack", "installations"]
+    before = take_fingerprints(parts)
+    write(file, text)
+    after = take_fingerprints(parts)
+    return [part for part in parts if before[part] != after[part]]
 
 
 def add_proof(name, arguments, body="pass"):
     with Path(f"tests/test_{name}.py").open("a") as file:
         number = file.tell()
-        file.write(f"import pytest\n@pytest.mark.proof({arguments})\ndef test_{number}():\n    {body}\n")
+        file.write(f"import pytest\n@pytest.mark.{MARK}({arguments})\ndef test_{number}():\n    {body}\n")
 
 
 def prove(*parts):
@@ -61,9 +86,9 @@ def test_it_goes_on_after_a_failure_and_repeats_only_what_has_not_passed():
     }
     assert "FAILED tests/test_one.py::test_0" in output
     assert "spin is not installed" in output
-    assert "assert 1 == 2" in Path("build/proofs", hash_source(), "alerts.log").read_text()
+    assert "assert 1 == 2" in Path("build/proofs/alerts", f"{fingerprint('alerts')}.log").read_text()
 
-    assert sorted(path.name for path in Path("build").rglob("*.passed")) == ["worlds.passed"]
+    assert sorted(path.parent.name for path in Path("build").rglob("*.passed")) == ["worlds"]
     assert prove("worlds")[:2] == (0, {"worlds": ("passed before", "1 passed, 1 xfailed")})
     assert Path("build/runs").read_text() == "x"
     Path("new.py").touch()
@@ -91,11 +116,13 @@ def test_a_proof_in_no_part_is_an_error(name, arguments):
     assert "in no part" in output + logs
 
 
-@pytest.mark.usefixtures("repository")
+@pytest.mark.usefixtures("empty_repository")
 @pytest.mark.parametrize(
     ("folder", "name", "matters"),
     [
-        ("cfa", "engine.py", True),
+        ("product", "engine.py", True),
+        ("product", "template.md", True),
+        ("product", "README.md", False),
         ("deploy", "compose.yaml", True),
         ("docs", "guide/read.md", True),
         ("docs", "guide/unread.md", False),
@@ -103,16 +130,113 @@ def test_a_proof_in_no_part_is_an_error(name, arguments):
         ("build", "manual.txt", False),
     ],
 )
-def test_the_hash_follows_every_file_that_a_proof_may_read(folder, name, matters):
+def test_the_fingerprint_follows_every_file_that_a_proof_may_read(folder, name, matters):
     add_proof("one", 'part="stack"', "page = 'guide/read.md'")
     path = Path(folder, name)
     path.parent.mkdir(parents=True, exist_ok=True)
-    without = hash_source()
+    without = fingerprint("stack")
     path.write_text("one")
-    created = hash_source()
+    created = fingerprint("stack")
     subprocess.run(["git", "add", "."], check=True)
-    assert hash_source() == created
+    assert fingerprint("stack") == created
     path.write_text("two")
-    assert len({without, created, hash_source()}) == (3 if matters else 1)
+    assert len({without, created, fingerprint("stack")}) == (3 if matters else 1)
     path.unlink()
-    assert hash_source() == without
+    assert fingerprint("stack") == without
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("repository")
+def test_a_page_that_changes_during_a_run_spoils_only_the_part_that_reads_it():
+    add_proof("one", 'part="traffic"', "page = 'NOTES.md'")
+    add_proof("two", 'part="stack"', "open('NOTES.' + 'md', 'w').close()")
+    table = {"traffic": ("source changed", "1 passed"), "stack": ("passed", "1 passed")}
+    assert prove("traffic", "stack")[:2] == (1, table)
+    table = {"traffic": ("passed", "1 passed"), "stack": ("passed before", "1 passed")}
+    assert prove("traffic", "stack")[:2] == (0, table)
+
+
+@pytest.mark.usefixtures("empty_repository")
+@pytest.mark.parametrize(
+    ("old", "new", "matters"),
+    [
+        ("x = ['a']", '# Why.\nx = [\n    "a",\n]\n', False),
+        ("x = 1", "x = 1.0", True),
+        ("def up(): 'Start.'", "def up(): 'Start all.'", True),
+        ("#!/usr/bin/python3", "#!/usr/bin/python2", True),
+        ("not valid (", "still not valid (", True),
+    ],
+)
+def test_python_counts_by_its_syntax(old, new, matters):
+    write("product/engine.py", old)
+    assert bool(repeated_after_writing("product/engine.py", new)) == matters
+
+
+@pytest.mark.usefixtures("empty_repository")
+@pytest.mark.parametrize("helper", ["inspect.getsource(function)", "from inspect import getsourcelines"])
+def test_a_comment_repeats_the_part_that_reads_source_as_text(helper):
+    add_proof("one", 'part="stack"', "import tests.faults")
+    write("tests/faults.py", helper)
+    write("product/engine.py", "x = 1")
+    assert repeated_after_writing("product/engine.py", "x = 1  # Why.") == ["stack"]
+
+
+@pytest.mark.usefixtures("empty_repository")
+@pytest.mark.parametrize(
+    ("body", "repeated"),
+    [
+        ("read('guide/page.md')", ["stack"]),
+        ("read(ROOT / 'docs' / 'guide' / 'page.md')", ["stack"]),
+        ("read('../docs/guide/page.md')", ["stack"]),
+        ("read(f'guide/{topic}.md')", ["stack"]),
+        ("run('cat /checkout/docs/guide/page.md | sh')", ["stack"]),
+        ("ROOT.glob('docs/guide/**/*.md')", ["stack"]),
+        ("read('reference/page.md')", []),
+        ("pass  # as in docs/guide/page.md", []),
+        ("'''As in docs/guide/page.md'''", []),
+    ],
+)
+def test_a_page_repeats_the_part_that_names_it_in_a_string(body, repeated):
+    add_proof("one", 'part="stack"', body)
+    assert repeated_after_writing("docs/guide/page.md") == repeated
+
+
+@pytest.mark.usefixtures("empty_repository")
+@pytest.mark.parametrize(
+    ("body", "helper", "repeated"),
+    [
+        ("from tests.support import helper", "tests/support/helper.py", ["stack"]),
+        ("from .helper import run", "tests/helper.py", ["stack"]),
+        ("import benchmarks.helper", "benchmarks/helper.py", ["stack"]),
+        ("run('python -m tests.child')", "tests/child/__main__.py", ["stack"]),
+        ("run(HERE / 'child.py')", "tests/child.py", ["stack"]),
+        ("pass", "tests/conftest.py", ["stack"]),
+        ("pass", "tests/unused.py", []),
+        ("HERE.glob('*.py')", "tests/unused.py", []),
+    ],
+)
+def test_a_page_repeats_the_part_whose_helpers_read_it(body, helper, repeated):
+    add_proof("one", 'part="stack"', body)
+    write(helper, "import tests.reader")
+    write("tests/reader.py", "read('deploy/README.md')")
+    assert repeated_after_writing("deploy/README.md") == repeated
+
+
+@pytest.mark.usefixtures("empty_repository")
+def test_a_page_that_a_message_of_the_product_names_repeats_nothing():
+    add_proof("one", 'part="stack"', "import product.engine")
+    write("product/engine.py", "print('see docs/page.md')")
+    assert repeated_after_writing("docs/page.md") == []
+
+
+@pytest.mark.usefixtures("empty_repository")
+def test_the_readme_repeats_the_part_that_builds_packages():
+    assert repeated_after_writing("README.md") == ["installations"]
+
+
+@pytest.mark.usefixtures("empty_repository")
+def test_a_half_written_cache_does_not_change_the_fingerprint():
+    add_proof("one", 'part="stack"')
+    before = fingerprint("stack")
+    CACHE.write_bytes(CACHE.read_bytes()[:20])
+    assert fingerprint("stack") == before
