@@ -185,20 +185,20 @@ def test_a_comment_repeats_the_part_that_reads_source_as_text(helper):
 @pytest.mark.parametrize(
     ("body", "repeated"),
     [
-        ("read('guide/page.md')", ["stack"]),
-        ("read(ROOT / 'docs' / 'guide' / 'page.md')", ["stack"]),
-        ("read('../docs/guide/page.md')", ["stack"]),
+        ("read('guide/report.md')", ["stack"]),
+        ("read(ROOT / 'docs' / 'guide' / 'report.md')", ["stack"]),
+        ("read('../docs/guide/report.md')", ["stack"]),
         ("read(f'guide/{topic}.md')", ["stack"]),
-        ("run('cat /checkout/docs/guide/page.md | sh')", ["stack"]),
+        ("run('cat /checkout/docs/guide/report.md | sh')", ["stack"]),
         ("ROOT.glob('docs/guide/**/*.md')", ["stack"]),
-        ("read('reference/page.md')", []),
-        ("pass  # as in docs/guide/page.md", []),
-        ("'''As in docs/guide/page.md'''", []),
+        ("read('reference/report.md')", []),
+        ("pass  # as in docs/guide/report.md", []),
+        ("'''As in docs/guide/report.md'''", []),
     ],
 )
 def test_a_page_repeats_the_part_that_names_it_in_a_string(body, repeated):
     add_proof("one", 'part="stack"', body)
-    assert repeated_after_writing("docs/guide/page.md") == repeated
+    assert repeated_after_writing("docs/guide/report.md") == repeated
 
 
 @pytest.mark.usefixtures("empty_repository")
@@ -225,8 +225,8 @@ def test_a_page_repeats_the_part_whose_helpers_read_it(body, helper, repeated):
 @pytest.mark.usefixtures("empty_repository")
 def test_a_page_that_a_message_of_the_product_names_repeats_nothing():
     add_proof("one", 'part="stack"', "import product.engine")
-    write("product/engine.py", "print('see docs/page.md')")
-    assert repeated_after_writing("docs/page.md") == []
+    write("product/engine.py", "print('see docs/README.md')")
+    assert repeated_after_writing("docs/README.md") == []
 
 
 @pytest.mark.usefixtures("empty_repository")
