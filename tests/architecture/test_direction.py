@@ -1,0 +1,65 @@
+"""Findings flow from the detectors to the alerts and to uptime, and only the engine connects them."""
+
+import re
+
+from tests.architecture.source_tree import ROOT
+
+IMPORT = re.compile(r"^ *(?:from (cfa[\w.]*) )?import (\([^)]*|[^#\n]*)", re.MULTILINE)
+"""Parsing every file would take seconds."""
+
+
+def imported_by(*folders):
+    """The dotted names of all that the modules in these folders of cfa import."""
+    names = set()
+    for folder in folders:
+        paths = list((ROOT / "cfa" / folder).rglob("*.py"))
+        assert paths, f"cfa/{folder} is gone"
+        for path in paths:
+            for module, members in IMPORT.findall(path.read_text(encoding="utf-8")):
+                prefix = f"{module}." if module else ""
+                names.update(prefix + member for member in re.findall(r"[\w.]+", members))
+    return names
+
+
+def within(names, *modules):
+    """Those of the names that are these modules of cfa, or lie in them."""
+    prefixes = tuple(f"cfa.{module}." for module in modules)
+    return {name for name in names if f"{name}.".startswith(prefixes)}
+
+
+def test_no_detector_imports_the_services_alerts_or_the_recorder_of_uptime():
+    assert not within(imported_by("detectors"), "alerts", "uptime.recorder")
+
+
+def test_no_detector_imports_anothers_alert():
+    detectors = {path.parent.name for path in (ROOT / "cfa/detectors").glob("*/__init__.py")}
+    for detector in detectors:
+        of_others = [f"detectors.{other}.alert" for other in detectors - {detector}]
+        assert not within(imported_by(f"detectors/{detector}"), *of_others)
+
+
+def test_the_detectors_for_checks_and_traffic_know_no_other_detector_and_no_incident():
+    for detector in ("checks", "traffic"):
+        names = imported_by(f"detectors/{detector}")
+        assert within(names, "detectors") == within(names, f"detectors.{detector}")
+        assert not within(names, "incidents.incident", "incidents.triage")
+
+
+def test_the_alerts_know_only_the_report_of_the_detector_for_traffic():
+    names = imported_by("alerts")
+    report = within(names, "detectors.traffic.report")
+    assert report
+    assert within(names, "detectors.traffic") == report
+
+
+def test_uptime_needs_no_detector_no_alert_and_no_engine():
+    assert not within(imported_by("uptime"), "detectors", "alerts", "engine")
+
+
+def test_what_shows_or_stores_uptime_imports_no_detector_for_it():
+    names = imported_by("api", "parts", "reports", "services", "state")
+    # A service's present state includes that of its job, its certificates, and the rolling counts of its tables.
+    about_the_present = within(
+        names, "detectors.jobs.state", "detectors.rules.expiring_certificates", "detectors.counters.counter_set"
+    )
+    assert within(names, "detectors") == about_the_present
