@@ -108,8 +108,8 @@ def charge(evidence: UptimeEvidence) -> Charges:
         scattered = without_explained(scattered, as_first_dated(outages, evidence.repeated_time))
 
         # 12. Callers retry, and counts come late. So an interval within a minute of an outage adds nothing, unless it
-        #     has over 20 times that outage's downtime. Down 100–110, and 0–300 has 150 s: only the 10 s count.
-        #     A blip of under ten seconds explains no retries.
+        #     has over 20 times the downtime of such outages, planned or not. A blip of under ten seconds is none.
+        #     Down 100–110, and 0–300 has 150 s: only the 10 s count.
         of_outages = [piece.stretch for piece in pieces if not _is_short_blip(piece.outage)]
         of_outages += estimated.stretches([(-inf, inf)])
         scattered = without_explained(scattered, of_outages)

@@ -36,6 +36,11 @@ class _OutageInterval(NamedTuple):
     service_share: float
 
     def of_part(self, failed: int, requests: int) -> list[Stretch]:
+        """Return the downtime of a part with these counts in the interval.
+
+        If the outage has 100 s at 0.4, and the ledger has 20 % for the service and 10 % for the part, that is 100 s at
+        0.2. A single failure, or far fewer than the service had, is left to the part's scattered failures.
+        """
         is_crowded = len(self.outage.parts) >= CROWDED_PARTS
         is_single_failure = failed == 1 and not is_crowded
         if is_single_failure or failed / requests < STRAY_FRACTION * self.service_share:
@@ -45,7 +50,7 @@ class _OutageInterval(NamedTuple):
             # With room it would have been named, so it is not spared for its few requests, up to the service's share.
             share = max(share, min(failed / requests, self.service_share))
         factor = share / self.service_share
-        return [Stretch(start, end, min(1.0, factor * of_service)) for start, end, of_service in self.stretches]
+        return [Stretch(start, end, min(1.0, factor * of_outage)) for start, end, of_outage in self.stretches]
 
 
 class TrafficOutages:
