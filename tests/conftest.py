@@ -4,7 +4,9 @@ import gc
 import os
 import sys
 import time
+from functools import partialmethod
 
+import jinja2
 import pytest
 from hypothesis import HealthCheck, settings
 
@@ -34,7 +36,17 @@ def pytest_collection():
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(20_000)  # at the default, collecting garbage takes a twentieth of the tests' time
         gc.enable()
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _templates_are_compiled_once(tmp_path_factory):
+    """Turn on Jinja's own cache. Hundreds of tests start a console or render a report, with the same templates."""
+    cache = jinja2.FileSystemBytecodeCache(str(tmp_path_factory.mktemp("templates")))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(jinja2.Environment, "__init__", partialmethod(jinja2.Environment.__init__, bytecode_cache=cache))
+        yield
 
 
 @pytest.fixture(autouse=True)
