@@ -75,7 +75,7 @@ class Release:
 def started(source: Path, folder: Path) -> Iterator[Release]:
     """Compile a release, and run its `up` during the block."""
     subprocess.run([sys.executable, "-m", "compileall", "-q", *PACKAGES], cwd=source, check=True)
-    ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
+    ports = {component: {"port": free_port()} for component in ("collector", "cfa", "console")}
     healthy = f"tcp://127.0.0.1:{ports['console']['port']}"
     services = {f"service-{number}": healthy for number in range(HEALTHY_SERVICES)}
     config = {

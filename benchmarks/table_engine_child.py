@@ -90,7 +90,7 @@ class Load:
 
 
 def fill(fleet: CounterSet, load: Load, now: int) -> None:
-    """Thirty days of history, one part a slot."""
+    """Thirty days of history, one chunk a slot."""
     rings = fleet.tables.rings
     rings.advance(now)
     end = now
@@ -103,10 +103,10 @@ def fill(fleet: CounterSet, load: Load, now: int) -> None:
     rollups = fleet.rollups.rings
     rollups.advance(now)
     for i, slots in enumerate(rings.slots):
-        for slot, parts in slots.items():
+        for slot, chunks in slots.items():
             sums = [np.zeros(fleet.tables.rows, np.int64) for _ in range(2)]
-            for part in parts:
-                for total, column in zip(sums, part.columns, strict=False):
+            for chunk in chunks:
+                for total, column in zip(sums, chunk.columns, strict=False):
                     if column is not None:
                         column.add_to(total)
             rolled = [np.zeros(fleet.rollups.rows, np.int64) for _ in range(2)]

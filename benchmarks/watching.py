@@ -63,7 +63,7 @@ COLUMNS = {
 def fivenines(folder: Path, services: list[list[str]], authority: Path | None) -> Iterator[tuple[int, ...]]:
     """Watch each service's URLs in one process. The block begins when it has started."""
     settings = {"every": EVERY_SECONDS, "within": EVERY_SECONDS} | ({"ca_file": str(authority)} if authority else {})
-    ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
+    ports = {component: {"port": free_port()} for component in ("collector", "cfa", "console")}
     config = {
         "services": {f"service-{n}": [{"url": url, **settings} for url in urls] for n, urls in enumerate(services)},
         "state_dir": str(folder / "state"),

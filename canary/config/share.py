@@ -35,7 +35,7 @@ class Written(msgspec.Struct, frozen=True, omit_defaults=True):
         return _node(self.values, (), frozenset(self.quoted)).mapping()
 
 
-class Part(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
+class ShareEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
     """A check, an endpoint, or a group of settings.
 
     ``settings`` are final. Whatever depends on the canary's variables or home folder is in ``written`` instead. A check
@@ -61,7 +61,7 @@ class ServiceTiming(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
 class Share(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The whole of ``Assignment.settings``. ``zones`` has the zone of each address that a final check lists.
 
-    Each value of ``groups``, ``checks`` and ``endpoints`` is a :class:`Part`, which is decoded alone.
+    Each value of ``groups``, ``checks`` and ``endpoints`` is a :class:`ShareEntry`, which is decoded alone.
     """
 
     groups: dict[str, Any] = {}

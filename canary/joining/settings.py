@@ -17,7 +17,7 @@ from canary.config import CanaryConfig, EndpointConfig, PathHop
 from canary.config.secret_files import renewed_secret
 from canary.config.share import SETTING_GROUPS, Share
 from canary.config.tables import tables
-from canary.joining.parts import PartReader, Unusable, too_old
+from canary.joining.entries import EntryReader, Unusable, too_old
 from canary.joining.permissions import Permissions
 from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
@@ -91,7 +91,7 @@ class _Builder:
 
     def read_group(self, name: str, share: Share, dependents: list[str]) -> None:
         """Add a group's settings. If that fails, the checks that depend on it are unusable."""
-        reader = PartReader(share.groups.get(name, {}), self._environ, self._permissions)
+        reader = EntryReader(share.groups.get(name, {}), self._environ, self._permissions)
         try:
             settings = reader.group(SETTING_GROUPS[name])
             self._prepare(CanaryConfig.model_construct(**settings), partial(_load_dynamodb_files, settings))
@@ -100,12 +100,12 @@ class _Builder:
         else:
             self.settings |= settings
 
-    def usable(self, parts: dict[str, Any], build: Callable[[PartReader, str], _Target]) -> Iterator[_Target]:
+    def usable(self, entries: dict[str, Any], build: Callable[[EntryReader, str], _Target]) -> Iterator[_Target]:
         """Yield the checks or endpoints that can run."""
-        for name, encoded in parts.items():
+        for name, encoded in entries.items():
             if name in self._decided:
                 continue
-            reader = PartReader(encoded, self._environ, self._permissions)
+            reader = EntryReader(encoded, self._environ, self._permissions)
             try:
                 target = build(reader, name)
             except (Exception, SystemExit) as error:  # noqa: BLE001 -- an entry point may raise anything on import
@@ -115,13 +115,13 @@ class _Builder:
                 self.zones |= reader.zones
                 yield target
 
-    def check(self, reader: PartReader, name: str) -> Kind:
+    def check(self, reader: EntryReader, name: str) -> Kind:
         """Return a check that is allowed and prepared."""
         check = self._permissions.allowed(reader.check(name))
         self._prepare(check, check.prepare)
         return check
 
-    def endpoint(self, reader: PartReader, name: str) -> EndpointConfig:
+    def endpoint(self, reader: EntryReader, name: str) -> EndpointConfig:
         """Return an endpoint whose access key can be loaded."""
         endpoint = reader.endpoint(name)
         (table,) = tables(CanaryConfig().model_copy(update=self.settings | {"endpoints": (endpoint,)}))

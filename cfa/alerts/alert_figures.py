@@ -72,7 +72,7 @@ def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: Up
         measurements += recorder.measurements_of(alert.service, alert.incident_id, since=alert.first_began_at)
     watched = [recorder.watched.while_watched(alert.service, each) for each in measurements]
     stretches = [stretch for charged in charged_once(watched) for stretch in charged]
-    return sum(part.seconds for _, part in worst_of(stretches))
+    return sum(piece.seconds for _, piece in worst_of(stretches))
 
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:

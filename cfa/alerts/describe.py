@@ -1,8 +1,8 @@
 """Build the details of an incident from the alerts of its services (pure).
 
 An alert is one problem of one service, and an incident may hold the alerts of several services. Each service has its
-own entry in the incident, an ``AffectedService``, which is called its *part*. A *scope* says where a failure lies, such
-as ``{"service": "shop"}`` or ``{"zone": "az1"}``.
+own entry in the incident, an ``AffectedService``. A *scope* says where a failure lies, such as ``{"service": "shop"}``
+or ``{"zone": "az1"}``.
 """
 
 from collections import Counter
@@ -38,7 +38,7 @@ NO_SERVERS = ServerAssessment()
 
 
 def affected_service(alert: Alert) -> AffectedService:
-    """Return a service's part in an incident, without its figures."""
+    """Return a service's entry in an incident, without its figures."""
     # Only an outage is shown as pending while it waits for its page_after. Other kinds of alert count as failing from
     # the start, because their ticket is about every service that it names.
     is_outage = alert.kind == "outage"
@@ -190,7 +190,7 @@ class IncidentWriter:
             services=services,
             checks=checks,
             cause=cause.service if cause else None,
-            affected=tuple(self.part_of(alert) for alert in everything),
+            affected=tuple(self.affected_service(alert) for alert in everything),
         )
         _add_traffic(details, everything)
         has_ended = not alerts
@@ -198,8 +198,8 @@ class IncidentWriter:
             details["recovery"] = _recovery(ended)
         return details
 
-    def part_of(self, alert: Alert) -> AffectedService:
-        """Return a service's part in an incident, with how it fails and what still works."""
+    def affected_service(self, alert: Alert) -> AffectedService:
+        """Return a service's entry in an incident, with how it fails and what still works."""
         counts = alert.counts
         example = typical_failure([alert])
         figures = self._figures_of(alert)

@@ -35,11 +35,11 @@ def earlier_outage(alert: Alert) -> Alert:
     )
 
 
-def without_false_parts(closed: Incident, cut_off: CutOff, at: float) -> IncidentEvent | None:
+def without_falsely_affected(closed: Incident, cut_off: CutOff, at: float) -> IncidentEvent | None:
     """Return the event that corrects a closed incident, or None if it needs no correction.
 
-    An incident has one *part* for each affected service. The parts that began to fail only once the cut-off had begun
-    are removed. If no part is left, the whole incident becomes a false alarm.
+    An incident has one entry for each affected service. The entries that began to fail only once the cut-off had begun
+    are removed. If no entry is left, the whole incident becomes a false alarm.
     """
     if closed.closed_reason == CENTRE_CUT_OFF:
         return None
@@ -50,10 +50,10 @@ def without_false_parts(closed: Incident, cut_off: CutOff, at: float) -> Inciden
         return None
     # A service's failure is real if it began before the cut-off, or if the service had an earlier outage in this
     # incident.
-    real = tuple(part for part in closed.affected if part.earlier or (part.since or NEVER) < cut_off.since)
+    real = tuple(each for each in closed.affected if each.earlier or (each.since or NEVER) < cut_off.since)
     if not real:
         return close_incident(as_false_alarm(closed, cut_off), at, CENTRE_CUT_OFF)
     if len(real) == len(closed.affected):
         return None
-    services = tuple(part.service for part in real)
+    services = tuple(each.service for each in real)
     return append_event(replace(closed, affected=real, services=services), "updated", at, CENTRE_CUT_OFF)

@@ -10,8 +10,8 @@ grouping or describing an alert raises an exception, the alert still gets an inc
 
 An alert is of one of three kinds: an *outage*, a *chronic* low rate of failures, or a *location* that alone cannot
 reach the service. A *group* is an open incident with its ended alerts, and the incident's *members* are its open
-alerts. Its *parts* are its entries for the affected services. A *return* is an outage that begins soon after the
-service's previous page was resolved; it pages only if it lasts (:mod:`fivenines_core.wire.flapping`).
+alerts. A *return* is an outage that begins soon after the service's previous page was resolved; it pages only if it
+lasts (:mod:`fivenines_core.wire.flapping`).
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -21,7 +21,7 @@ from functools import partial
 from cfa.alerts.alert import Alert, AlertState
 from cfa.alerts.common_cause import CommonCause
 from cfa.alerts.describe import IncidentWriter, affected_service, plain_details
-from cfa.alerts.false_alarm import earlier_outage, without_false_parts
+from cfa.alerts.false_alarm import earlier_outage, without_falsely_affected
 from cfa.alerts.group import Group, GroupsState, Members, Resolution, by_incident
 from cfa.alerts.held_back import HeldBack
 from cfa.config.policy import KEEP_CLOSED_SECONDS
@@ -313,16 +313,16 @@ class IncidentGroups:
                 return []
             return [self._close(group, at, self._end_reason(group))]
 
-        before = {part.service: part for part in group.incident.affected if part.state != "recovered"}
+        before = {each.service: each for each in group.incident.affected if each.state != "recovered"}
         after = {alert.service: affected_service(alert) for alert in alerts}
         # A return has lasted long enough to page.
-        if any(_lasting_return(part) > _lasting_return(before[service]) for service, part in after.items()):
+        if any(_lasting_return(each) > _lasting_return(before[service]) for service, each in after.items()):
             return [self._update(group, alerts, STAYS_DOWN, at, "paged")]
         # A chronic failure, which is the only alert of its incident, has grown from a ticket into a page.
         if alerts[0].severity == "page" and group.incident.severity != "page":
             return [self._update(group, alerts, alerts[0].reason, at, "paged")]
         # A service that has fired (``was_due``) has now recovered, or fails in another scope or at other checks.
-        if any(part.was_due and _has_moved_or_ended(part, after.get(service)) for service, part in before.items()):
+        if any(each.was_due and _has_moved_or_ended(each, after.get(service)) for service, each in before.items()):
             return [self._update(group, alerts, "changed", at)]
         # Triage and delivery must learn of any other change too, but it is not worth an entry in the timeline.
         if _outline(before.values()) != _outline(after.values()):
@@ -466,7 +466,7 @@ class IncidentGroups:
         """Correct the incidents that closed before a cut-off was known."""
         events = []
         for name, incident in self.state.closed.items():
-            if event := without_false_parts(incident, cut_off, at):
+            if event := without_falsely_affected(incident, cut_off, at):
                 self.state.closed[name] = event.incident
                 events.append(event)
         # A real outage after a false alarm must page as usual, and not count as a return.
@@ -483,7 +483,7 @@ class IncidentGroups:
             incident,
             source=Source.CHECKS,
             services=tuple(alert.service for alert in alerts),
-            affected=tuple(self._writer.part_of(alert) for alert in alerts),
+            affected=tuple(self._writer.affected_service(alert) for alert in alerts),
         )
         group = Group(adopted)
         self.state.open[incident.id] = group
@@ -498,17 +498,18 @@ class IncidentGroups:
         return adopted
 
 
-def _lasting_return(part: AffectedService) -> int:
+def _lasting_return(affected: AffectedService) -> int:
     """Return which of a service's returns was the latest to last long enough to page: 1 for the first, 0 for none."""
-    return part.returns.lasting if part.returns else 0
+    return affected.returns.lasting if affected.returns else 0
 
 
 def _has_moved_or_ended(before: AffectedService, after: AffectedService | None) -> bool:
     return after is None or after.scope != before.scope or after.checks != before.checks
 
 
-def _outline(parts: Iterable[AffectedService]) -> dict[str, object]:
-    """Return what triage and delivery must know of each part as soon as it changes."""
+def _outline(affected_services: Iterable[AffectedService]) -> dict[str, object]:
+    """Return what triage and delivery must know of each affected service as soon as it changes."""
     return {
-        part.service: (part.state, part.scope, part.returns, part.traffic_sources, part.further_parts) for part in parts
+        each.service: (each.state, each.scope, each.returns, each.traffic_sources, each.further_parts)
+        for each in affected_services
     }

@@ -104,7 +104,7 @@ class ServicesApi:
 
     def _concerns(self, incident: Incident, services: set[str]) -> bool:
         """Return whether one of these services is still in an incident. Broken monitoring concerns them all."""
-        left = {part.service for part in incident.affected if part.state == "recovered"}
+        left = {each.service for each in incident.affected if each.state == "recovered"}
         return incident.category == "monitoring" or not (services - left).isdisjoint(
             self.catalogue.services_of(incident)
         )

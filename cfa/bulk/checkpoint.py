@@ -1,10 +1,10 @@
 """Save the per-table request counts and their incidents to disk, and restore them after a restart (shell).
 
 A checkpoint is a folder of files. It records the position (cursor) in the collector's feed up to which counts are
-included, and later entries are read from the feed again. The counts of the rolling windows consist of immutable parts,
-so each part is written only once, to its own file.
+included, and later entries are read from the feed again. The counts of the rolling windows consist of immutable chunks,
+so each chunk is written only once, to its own file.
 
-A checkpoint first writes the new parts and the state of the failure test. It then replaces ``manifest.bin``, which
+A checkpoint first writes the new chunks and the state of the failure test. It then replaces ``manifest.bin``, which
 holds the incidents and lists all the other files. A crash at any point therefore leaves either the previous checkpoint
 or the new one intact.
 """
@@ -23,7 +23,7 @@ from numpy.typing import NDArray
 from cfa.detectors.counters.block import RowBlock
 from cfa.detectors.counters.columns import PackedColumn
 from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.rings import SlotPart, Slots
+from cfa.detectors.counters.rings import SlotChunk, Slots
 from fivenines_core.io.durable_files import replace_durably
 
 logger = logging.getLogger("cfa.tables")
@@ -61,7 +61,7 @@ class CheckpointFolder:
             arrays += block.evidence_arrays()
         write_arrays(self._folder / state_file, None, arrays)
         write_arrays(self._folder / MANIFEST, manifest, [])
-        self._delete_unneeded({MANIFEST, names_file, state_file, *_part_files(manifest)})
+        self._delete_unneeded({MANIFEST, names_file, state_file, *_chunk_files(manifest)})
 
     def set_aside(self, folder: Path) -> None:
         """Move all files to ``folder`` and start again with an empty folder."""
@@ -81,16 +81,16 @@ class CheckpointFolder:
     def _write_block(self, name: str, block: RowBlock) -> dict[str, Any]:
         """Write the window counts of the tables or of their group totals, and return their manifest entry."""
         slot_files = [
-            {slot: [self._write_part(name, part) for part in parts] for slot, parts in slots.items() if parts}
+            {slot: [self._write_chunk(name, chunk) for chunk in chunks] for slot, chunks in slots.items() if chunks}
             for slots in block.rings.slots
         ]
-        return {"rows": block.rows, "now": block.rings.now, "made": block.rings.parts_made, "slots": slot_files}
+        return {"rows": block.rows, "now": block.rings.now, "made": block.rings.chunks_made, "slots": slot_files}
 
-    def _write_part(self, block: str, part: SlotPart) -> str:
-        name = f"{block}-{part.number}.part"
+    def _write_chunk(self, block: str, chunk: SlotChunk) -> str:
+        name = f"{block}-{chunk.number}.part"
         if name not in self._written:
-            arrays = [a for c in part.columns if c is not None for a in (c.narrow, c.rows, c.extra)]
-            write_arrays(self._folder / name, [column is not None for column in part.columns], arrays)
+            arrays = [a for c in chunk.columns if c is not None for a in (c.narrow, c.rows, c.extra)]
+            write_arrays(self._folder / name, [column is not None for column in chunk.columns], arrays)
             self._written.add(name)
         return name
 
@@ -120,7 +120,7 @@ class CheckpointFolder:
         for name in BLOCKS:
             self._restore(name, getattr(counter_set, name), manifest[name], remaining)
         counter_set.resume(manifest["cursor"], manifest["received_at"], manifest["at"])
-        self._written = {manifest["names"], *_part_files(manifest)}
+        self._written = {manifest["names"], *_chunk_files(manifest)}
         incidents: dict[str, Any] = manifest["incidents"]
         return incidents
 
@@ -130,24 +130,24 @@ class CheckpointFolder:
             raise ValueError(f"{rows} rows of {name} were saved, but their names give {block.rows}")
         block.restore_evidence(arrays)
         slots: list[Slots] = [
-            {slot: [self._read_part(part) for part in parts] for slot, parts in segment_slots.items()}
+            {slot: [self._read_chunk(chunk) for chunk in chunks] for slot, chunks in segment_slots.items()}
             for segment_slots in saved["slots"]
         ]
         block.rings.restore(saved["now"], slots, saved["made"], rows)
 
-    def _read_part(self, name: str) -> SlotPart:
+    def _read_chunk(self, name: str) -> SlotChunk:
         has_column, arrays = read_arrays(self._folder / name)
         remaining = iter(arrays)
         columns = tuple(
             PackedColumn(next(remaining), next(remaining), next(remaining)) if present else None
             for present in has_column
         )
-        return SlotPart(int(name.rpartition("-")[2].partition(".")[0]), columns)
+        return SlotChunk(int(name.rpartition("-")[2].partition(".")[0]), columns)
 
 
-def _part_files(manifest: dict[str, Any]) -> set[str]:
+def _chunk_files(manifest: dict[str, Any]) -> set[str]:
     return {
-        part for name in BLOCKS for slots in manifest[name]["slots"] for parts in slots.values() for part in parts
+        chunk for name in BLOCKS for slots in manifest[name]["slots"] for chunks in slots.values() for chunk in chunks
     }  # fmt: skip
 
 

@@ -45,11 +45,11 @@ def as_sent_at(notification: Notification, at: float) -> Notification:
     if notification.is_end or at - notification.at <= STALE_SECONDS:
         return notification
     # The outage's duration follows from the new date. Its downtime since then is not known here, and is left out.
-    parts = tuple(
-        part if part.state == "recovered" else replace(part, downtime_seconds=None)
-        for part in notification.incident.affected
+    affected_services = tuple(
+        each if each.state == "recovered" else replace(each, downtime_seconds=None)
+        for each in notification.incident.affected
     )
-    return replace(notification, at=at, incident=replace(notification.incident, affected=parts))
+    return replace(notification, at=at, incident=replace(notification.incident, affected=affected_services))
 
 
 def _still_ended(backlog: Sequence[Notification]) -> tuple[PagerEntry, ...]:
@@ -62,11 +62,13 @@ def _with_announced_recoveries(backlog: Sequence[Notification]) -> Incident:
     """Return the latest version of the incident, with the recovered services that only earlier versions list.
 
     If an earlier notification said that shop has recovered and the latest lists only blog, the destination would
-    otherwise never hear of shop's recovery. A *part* is one service's entry in the incident.
+    otherwise never hear of shop's recovery.
     """
     incident = backlog[-1].incident
-    latest_parts = {part.service: part for notification in backlog for part in notification.incident.affected}
-    left_out = [part for part in latest_parts.values() if part.has_recovered and part.service not in incident.services]
+    latest_affected = {each.service: each for notification in backlog for each in notification.incident.affected}
+    left_out = [
+        each for each in latest_affected.values() if each.has_recovered and each.service not in incident.services
+    ]
     return replace(incident, affected=(*incident.affected, *left_out))
 
 

@@ -148,7 +148,7 @@ def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
         return False
     # A message has its own list of ``services`` only if some of the incident's services belong to other destinations.
     # Otherwise it listed all that were still failing.
-    still_failing = [part.service for part in last.incident.affected if part.until is None]
+    still_failing = [each.service for each in last.incident.affected if each.until is None]
     listed = last.services or still_failing
     # A service may have been renamed since that message, so its current name is compared.
     return any(context.inventory.renames.name(name) == alert.service for name in listed)
@@ -157,16 +157,16 @@ def _is_known(context: PlanningContext, alert: AlertStatus) -> bool:
 def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page: _Page) -> bool:
     """Return whether the alert's failure began before ``page`` was sent, or may have.
 
-    ``part`` is the service's entry in the incident. Its ``returns`` is set if the service is flapping, that is, if it
-    has failed again soon after a recovery.
+    ``affected`` is the service's entry in the incident. Its ``returns`` is set if the service is flapping, that is, if
+    it has failed again soon after a recovery.
     """
     tracked = context.tracked
-    part = tracked.parts.get(alert.service)
-    if part is None:
+    affected = tracked.affected_services.get(alert.service)
+    if affected is None:
         return False
 
     # An unknown start (``NEVER``) counts as earlier than any page.
-    began_at = part.returns.since if part.returns else (part.since or NEVER)
+    began_at = affected.returns.since if affected.returns else (affected.since or NEVER)
     # The page's time is recorded twice. If the system clock is set back, ``changed_at`` is moved back with it and
     # ``page_sent_at`` is not, so the earlier of the two counts.
     paged_at = min(page.told.page_sent_at, page.alert.changed_at)
@@ -184,22 +184,22 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
     needed_by_paged = context.inventory.dependencies_of(page.alert.service)
     has_same_cause = any(cause.service in needed_by_paged for cause in alert.causes)
     if has_same_cause and not _has_page_for_cause(context, alert):
-        return began_at - _seconds_unseen(context, part) <= paged_at
+        return began_at - _seconds_unseen(context, affected) <= paged_at
 
     # A flapping service, or one that needs another, can join an incident at any time, so its start must be checked.
     needs_member = not tracked.alerts.keys().isdisjoint(context.inventory.dependencies_of(alert.service))
-    if part.returns or alert.causes or needs_member:
+    if affected.returns or alert.causes or needs_member:
         return began_at <= paged_at
 
     # An ordinary failure is grouped into an incident only if it may have begun before the page.
     return True
 
 
-def _seconds_unseen(context: PlanningContext, part: AffectedService) -> float:
+def _seconds_unseen(context: PlanningContext, affected: AffectedService) -> float:
     """Return for how long a service may have been down before the first of its probes failed."""
-    service = context.inventory.services.get(part.service)
+    service = context.inventory.services.get(affected.service)
     checks = service.checks if service else {}
-    interval = min((checks[name].interval_seconds for name in part.checks if name in checks), default=0.0)
+    interval = min((checks[name].interval_seconds for name in affected.checks if name in checks), default=0.0)
     return min(interval, CATCHING_UP_SECONDS)
 
 
@@ -214,7 +214,7 @@ def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
         return False
     was_being_released = alert.released_at is not None and alert.released_at <= last.at
     state_then = "failing" if was_being_released else "pending"
-    named = (part.service for part in last.incident.affected if part.state == state_then)
+    named = (each.service for each in last.incident.affected if each.state == state_then)
     return any(context.inventory.renames.name(name) == alert.service for name in named)
 
 
@@ -261,8 +261,8 @@ def _has_lost_cause(context: PlanningContext, alert: AlertStatus) -> bool:
     if cause is None or alert.causes or context.record.open_alert(cause):
         return False
     tracked = context.tracked
-    part = tracked.parts.get(cause)
-    return part is not None and part.has_recovered and context.is_failing(tracked.incident, alert.service)
+    affected = tracked.affected_services.get(cause)
+    return affected is not None and affected.has_recovered and context.is_failing(tracked.incident, alert.service)
 
 
 # --- Time ---
@@ -289,5 +289,5 @@ def _is_after_hours(context: PlanningContext, service: str) -> bool:
     tracked = context.tracked
     if tracked.incident.severity != "ticket":
         return False
-    hours = context.routes.ticket_hours(context.destination, tracked.incident, tracked.parts.get(service))
+    hours = context.routes.ticket_hours(context.destination, tracked.incident, tracked.affected_services.get(service))
     return bool(hours) and not any(is_within(each, context.at, context.inventory.time_zone) for each in hours)

@@ -12,7 +12,7 @@ from cfa.incidents.notification import Notification
 
 def failing_again(incidents: Mapping[str, TrackedIncident], notification: Notification) -> tuple[str, ...]:
     """Return the notification's recovered services that its destination has open in a later incident."""
-    recovered_at = {part.service: part.until for part in notification.incident.affected if part.until is not None}
+    recovered_at = {each.service: each.until for each in notification.incident.affected if each.until is not None}
     if not recovered_at:
         return ()
     services = set()
@@ -20,8 +20,8 @@ def failing_again(incidents: Mapping[str, TrackedIncident], notification: Notifi
         record = other.records.get(notification.destination)
         if record is None or other.incident.id == notification.incident.id or other.incident.severity != "page":
             continue
-        for service in recovered_at.keys() & other.parts.keys():
-            began_later = other.incident.failing_since(other.parts[service]) >= recovered_at[service]
+        for service in recovered_at.keys() & other.affected_services.keys():
+            began_later = other.incident.failing_since(other.affected_services[service]) >= recovered_at[service]
             if began_later and record.open_alert(service):
                 services.add(service)
     return tuple(sorted(services))

@@ -65,7 +65,9 @@ def routed_alerts(
     if tracked.incident.severity == "watch":  # the lowest severity, of which nobody is notified
         return routed
     for service in tracked.alerts:
-        destinations = _destinations_of(tracked.incident, tracked.parts.get(service), routes, broken, faults)
+        destinations = _destinations_of(
+            tracked.incident, tracked.affected_services.get(service), routes, broken, faults
+        )
         # A service that was removed from the configuration has no routes any more, and a page without a route goes to
         # everybody. The end of its alert should go only to the destinations that were told of the alert.
         if _is_removed(tracked.incident, service, inventory):
@@ -88,16 +90,16 @@ def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
 
 
 def _destinations_of(
-    incident: Incident, part: AffectedService | None, routes: Routes, broken: Collection[str], faults: FaultBarrier
+    incident: Incident, affected: AffectedService | None, routes: Routes, broken: Collection[str], faults: FaultBarrier
 ) -> list[str]:
     """Return an alert's destinations. If routing raises, return every destination that accepts the severity."""
     severity: NotifiedSeverity = "page" if incident.severity == "page" else "ticket"
     try:
-        destinations = list(routes.destinations_for(incident, severity, part, broken))
+        destinations = list(routes.destinations_for(incident, severity, affected, broken))
         # An outage that was over before its results arrived is only a ticket, but the destinations that it would have
         # paged get that ticket too.
         if incident.reason == LEARNED_LATE:
-            destinations += routes.destinations_for(incident, "page", part)
+            destinations += routes.destinations_for(incident, "page", affected)
     except Exception as error:  # noqa: BLE001 -- the barrier reports it
         faults.handle(f"incident {incident.id}", error)
         return [routes.aliases[name] for name in routes.accepting(severity)]
@@ -147,7 +149,7 @@ def _add_escalations(
     for escalation in routes.escalations:
         for told in _unacknowledged_pages(tracked, paged_by=now - escalation.after_seconds):
             service = told.service
-            if not concerns(escalation.services, incident, tracked.parts.get(service)):
+            if not concerns(escalation.services, incident, tracked.affected_services.get(service)):
                 continue
             if not may_escalate(tracked, service, told.at + escalation.after_seconds):
                 continue

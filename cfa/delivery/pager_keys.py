@@ -208,6 +208,6 @@ def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Ke
         # If they fail together, the shop may page a moment before the database.
         is_in_page = alert.phase == "pending" or suffix in keys.get(needed, ())
         # A return's alert stays open for ten healthy minutes, and would inhibit a service that still fails.
-        if is_in_page and not context.tracked.parts[needed].returns:
+        if is_in_page and not context.tracked.affected_services[needed].returns:
             causes.append(needed)
     return min(causes, key=lambda needed: len(needs_of(needed)), default=None)

@@ -275,8 +275,8 @@ def _awaits_other_recoveries(context: PlanningContext, steps: Steps) -> bool:
         return False
     for service, step in due.items():
         # Only the news that a service has recovered, or fails at other checks, may wait. Its reason is CHANGED.
-        # ``parts`` describes how each service fails, and is empty for an incident that is a single alert.
-        may_wait = step.reason == CHANGED and service in tracked.parts
+        # ``affected_services`` describes how each service fails, and is empty for an incident that is a single alert.
+        may_wait = step.reason == CHANGED and service in tracked.affected_services
         if not may_wait:
             return False
         if step.kind == "resolve":
@@ -299,8 +299,8 @@ def _ends_soon(context: PlanningContext, service: str) -> bool:
     This is never true of a service that is flapping (``returns``), or that failed only some of its probes. Their alerts
     stay open for much longer after the last failure.
     """
-    part = context.tracked.parts[service]
-    is_partial_failure = part.down_since == NEVER  # no check has failed all of its probes
-    if part.returns or is_partial_failure:
+    affected = context.tracked.affected_services[service]
+    is_partial_failure = affected.down_since == NEVER  # no check has failed all of its probes
+    if affected.returns or is_partial_failure:
         return False
     return not context.is_failing(context.tracked.incident, service)

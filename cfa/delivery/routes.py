@@ -1,6 +1,6 @@
 """Choose the destinations of a page or a ticket, according to the configured routes (pure).
 
-An incident may affect several services, and each service's *part* of the incident is routed separately. Where ``part``
+An incident may affect several services, and each of them is routed separately. Where ``affected``
 is None, the incident is routed as a whole.
 """
 
@@ -123,10 +123,10 @@ class Routes:
         self,
         incident: Incident,
         severity: NotifiedSeverity,
-        part: AffectedService | None = None,
+        affected: AffectedService | None = None,
         broken: Collection[str] = (),
     ) -> tuple[str, ...]:
-        """Return the destinations of one service's ``part``, or of a whole incident, in the configured order.
+        """Return the destinations of one ``affected`` service, or of a whole incident, in the configured order.
 
         ``broken`` names the destinations that are known to accept no pages. Only the news of that avoids them.
         """
@@ -134,7 +134,7 @@ class Routes:
             names = self._without_idle_teams(list(self._configured), severity)
         else:
             names = self._without_idle_teams(self.accepting(severity), severity)
-            names = self._chosen_by_routes(names, incident, severity, part)
+            names = self._chosen_by_routes(names, incident, severity, affected)
         destinations = self._without_aliases(names)
         if incident.is_about_delivery:
             return self._avoiding(incident.scope["destination"], broken, destinations, severity)
@@ -165,12 +165,12 @@ class Routes:
         return others if reaches_somebody or severity == "ticket" else names
 
     def _chosen_by_routes(
-        self, names: list[str], incident: Incident, severity: NotifiedSeverity, part: AffectedService | None
+        self, names: list[str], incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None
     ) -> list[str]:
         """Return those of the ``names`` to which the routes send the incident. The log is always kept."""
         if not self._routes:
             return names
-        matching = [route for route in self._routes if _matches(route, incident, severity, part)]
+        matching = [route for route in self._routes if _matches(route, incident, severity, affected)]
         if not matching and severity == "page":
             return self._for_page_without_route(names)
         # A ticket that matches no route goes only to the log.
@@ -184,7 +184,7 @@ class Routes:
             return names
         return [name for name in names if name in first_in_line or name == LOG_NAME]
 
-    def ticket_hours(self, name: str, incident: Incident, part: AffectedService | None) -> list[str]:
+    def ticket_hours(self, name: str, incident: Incident, affected: AffectedService | None) -> list[str]:
         """Return the ``ticket_hours`` of each route that takes this ticket to a destination.
 
         An empty list means that the ticket may be sent at any time.
@@ -195,7 +195,7 @@ class Routes:
         own_names = {alias for alias in self.accepting("ticket") if self.aliases[alias] == name}
         hours = []
         for route in self._routes:
-            if own_names.isdisjoint(route.to) or not _matches(route, incident, "ticket", part):
+            if own_names.isdisjoint(route.to) or not _matches(route, incident, "ticket", affected):
                 continue
             if not route.ticket_hours:
                 return []  # this route delivers it at any time
@@ -217,38 +217,38 @@ def _can_wait(incident: Incident) -> bool:
     return incident.trouble is None or incident.trouble in _TROUBLES_THAT_CAN_WAIT
 
 
-def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, part: AffectedService | None) -> bool:
+def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> bool:
     if route.severities and severity not in route.severities:
         return False
     # A fire drill (``is_test``) must reach the same people as a real page, so it takes the category of an outage.
     category = "availability" if incident.is_test else incident.category
     if route.categories and category not in route.categories:
         return False
-    scope = _scope(incident, part)
+    scope = _scope(incident, affected)
     for key, values in route.scope.items():
         if key not in scope:
             return False
         if "*" not in values and scope[key] not in values:
             return False
     # Despite its name, ``route.tables`` lists services as well as database tables.
-    return concerns(route.tables, incident, part)
+    return concerns(route.tables, incident, affected)
 
 
-def concerns(names: Sequence[str], incident: Incident, part: AffectedService | None) -> bool:
-    """Return whether a ``part``, or else the whole incident, is about one of the named services or tables.
+def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
+    """Return whether ``affected``, or else the whole incident, is about one of the named services or tables.
 
     Empty ``names`` match everything. A scope gives its service under the key ``table`` too, so one lookup finds both.
     """
     if not names:
         return True
-    tables = {_scope(incident, part).get("table", "")}
-    if part is None:
+    tables = {_scope(incident, affected).get("table", "")}
+    if affected is None:
         tables.update(incident.blast_radius.tables)  # everything that the incident affects
     services = {owner_of(table) for table in tables}  # the table shop/checkout belongs to the service shop
     return any(name in tables or name in services for name in names)
 
 
-def _scope(incident: Incident, part: AffectedService | None) -> dict[str, str]:
-    if part:
-        return with_table_alias({"service": part.service, **part.scope})
+def _scope(incident: Incident, affected: AffectedService | None) -> dict[str, str]:
+    if affected:
+        return with_table_alias({"service": affected.service, **affected.scope})
     return with_table_alias(incident.scope)

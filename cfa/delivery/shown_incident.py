@@ -4,8 +4,8 @@ An incident has one *alert* for each affected service. ``steps`` says, by servic
 destination: ``step.kind`` is set if there is news of the service, and ``step.told`` is what the destination knows of
 its alert afterwards (None if it has never heard of it). A message of the kind ``trigger`` is a page.
 
-``context.tracked`` holds the incident that the message is about, with its alerts and its *parts* by service. A part
-describes how one service fails.
+``context.tracked`` holds the incident that the message is about, with its alerts and its ``affected_services``,
+which describe how each service fails.
 """
 
 from dataclasses import replace
@@ -113,7 +113,7 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
     services that end now, and only those of the earlier ones that ended in the same way.
     """
     alerts = context.tracked.alerts
-    parts = context.tracked.parts
+    affected_services = context.tracked.affected_services
     ended = [service for service in steps if service in alerts and alerts[service].phase == "ended"]
 
     # If the destination has heard of none of the ended services, then those that it did hear of are no longer in the
@@ -126,13 +126,15 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
     # The services with news are those that end now. If none has news, all ended services count.
     ending_now = [service for service in ended if steps[service].kind] or ended
     # This set holds True if one of them has recovered, and False if one was closed without a recovery.
-    recovery_states = {parts[service].has_recovered for service in ending_now if service in parts}
+    recovery_states = {
+        affected_services[service].has_recovered for service in ending_now if service in affected_services
+    }
     shown = set()
     for service in ended:
         # The first page after a mute may have named a service that then proved to be healthy.
         was_named = last_message is not None and service in last_message.incident.services
         was_muted_throughout = steps[service].told is None and alerts[service].muted_by and not was_named
-        has_ended_alike = service in parts and parts[service].has_recovered in recovery_states
+        has_ended_alike = service in affected_services and affected_services[service].has_recovered in recovery_states
         if has_ended_alike and not was_muted_throughout:
             shown.add(service)
     return narrowed(incident, shown, context.at)

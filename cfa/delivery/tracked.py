@@ -23,13 +23,14 @@ Routings = dict[str, dict[str, Routing]]
 class TrackedIncident:
     """An incident's latest version, and what each destination is owed and was told of it.
 
-    ``alerts`` and ``parts`` are both keyed by service. An alert is the status that decides which messages are due, such
-    as firing, muted or acknowledged. A part describes how the service fails, such as at which checks.
+    ``alerts`` and ``affected_services`` are both keyed by service. An alert is the status that decides which messages
+    are due, such as firing, muted or acknowledged. An ``AffectedService`` describes how the service fails, such as at
+    which checks.
     """
 
     incident: Incident
     alerts: dict[str, AlertStatus] = field(default_factory=dict)
-    parts: dict[str, AffectedService] = field(default_factory=dict)
+    affected_services: dict[str, AffectedService] = field(default_factory=dict)
     routed: Routings = field(default_factory=dict)
     """The destinations of its alerts by the routes alone, without fallbacks and escalations."""
     records: dict[str, Record] = field(default_factory=dict)
@@ -38,20 +39,22 @@ class TrackedIncident:
     def update(self, incident: Incident) -> None:
         """Take a new version of the incident."""
         self.alerts = {alert.service: alert for alert in alerts_of(incident)}
-        self.parts = {part.service: part for part in incident.affected}
+        self.affected_services = {each.service: each for each in incident.affected}
         self.incident = incident
 
     def failing_at(self, service: str) -> str:
         """Return where a service fails and who sees that, as a text to compare with an earlier one."""
-        part = self.parts.get(service)
-        if part is None:
+        affected = self.affected_services.get(service)
+        if affected is None:
             return ""
         # A scope holds the failing address under the key "router".
-        places = [*part.checks, part.scope.get("zone", ""), part.scope.get("router", "")]
+        places = [*affected.checks, affected.scope.get("zone", ""), affected.scope.get("router", "")]
         # Traffic that only confirms an outage of the checks is no news.
-        if part.traffic and (not part.checks or part.traffic.since > (part.since or NEVER) + CATCHING_UP_SECONDS):
-            places += [*part.traffic_sources, part.scope.get("table", "")]
-        places += part.further_parts
+        if affected.traffic and (
+            not affected.checks or affected.traffic.since > (affected.since or NEVER) + CATCHING_UP_SECONDS
+        ):
+            places += [*affected.traffic_sources, affected.scope.get("table", "")]
+        places += affected.further_parts
         return " ".join(places)
 
 

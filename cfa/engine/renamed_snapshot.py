@@ -5,7 +5,7 @@ Suppose that ``shop`` is renamed to ``store``. Normally ``store`` *takes over* e
 is no takeover: ``store`` keeps its own alerts, and the alerts of ``shop`` end as if it had been removed. In both cases,
 the probe counts, the time for which ``shop`` was watched, its silences and its maintenance windows move to ``store``.
 
-These parts of the snapshot are changed here:
+These sections of the snapshot are changed here:
 
 * ``desk``: the state of triage, whose ``mutes`` are the silences and maintenance windows.
 * ``cube``: the index for probe counts. Its ``nodes`` are *scopes*, the things for which probes are counted, each stored
@@ -31,13 +31,13 @@ _NAME_POSITIONS = {"service": 0, "table": 0, "partition": 0, "zone_service": 1}
 
 
 def rename_services(state: State, stored_types: Mapping[str, Any], renames: Renames) -> State:
-    """Return the snapshot under current names, given the type of each of its parts. ``state`` is changed too."""
+    """Return the snapshot under current names, given the type of each of its sections. ``state`` is changed too."""
     if not renames:
         return state
     if takeovers := _takeovers(state, renames):
-        # ``with_current_names`` uses a part's type to find the names of services in it.
-        for part in state.keys() & stored_types.keys():
-            state[part] = with_current_names(state[part], stored_types[part], takeovers)
+        # ``with_current_names`` uses a section's type to find the names of services in it.
+        for section in state.keys() & stored_types.keys():
+            state[section] = with_current_names(state[section], stored_types[section], takeovers)
     # The rest moves to the current name with or without a takeover.
     state["desk"]["mutes"] = with_current_names(state["desk"]["mutes"], list[Mute], renames)
     watched = state["checks"].get("watched", {})

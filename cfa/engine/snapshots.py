@@ -46,7 +46,7 @@ class _Progress(TypedDict):
 
 
 class _OwnState(TypedDict):
-    """The parts of a snapshot that belong to no component."""
+    """The values of a snapshot that belong to no component."""
 
     scalars: _Progress
     last_bad_at: Timestamp | None
@@ -74,7 +74,7 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
 
 
 def stored_types(evaluator: EvaluatorState) -> dict[str, Any]:
-    """Return the type of each part of the evaluator's snapshot that can hold times or names, by its key."""
+    """Return the type of each section of the evaluator's snapshot that can hold times or names, by its key."""
     of_components = {name: component.stored_type for name, component in _components(evaluator).items()}
     return stored_fields(_OwnState) | of_components
 

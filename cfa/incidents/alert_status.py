@@ -1,6 +1,6 @@
 """Define the status of an alert, which is all that delivery needs to know to decide what is owed (pure).
 
-An *alert* is one service's part in an incident about checks. Any other incident is a single alert.
+An *alert* is one service's entry in an incident about checks. Any other incident is a single alert.
 
 A service that fails again soon after its all-clear is flapping. That does not start a new outage. Each such further
 failure is called a *return*, and calls for a page only if it lasts.

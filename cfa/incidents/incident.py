@@ -4,8 +4,8 @@ An :class:`Incident` is immutable: each change creates a new one with one more t
 :mod:`fivenines_core.wire.incident`. These terms are used below:
 
 * The *scope* says where the problem is, such as ``{"zone": "az1"}``.
-* Services whose checks fail together share an incident. Each has a *part* in it, an entry of ``affected``.
-* An *alert* is the paging status of one part, or of the whole incident if it has no parts. Alerts are added by
+* Services whose checks fail together share an incident. Each has an entry in its ``affected``.
+* An *alert* is the paging status of one entry, or of the whole incident if it has no entries. Alerts are added by
   *triage*, the step after the detectors that applies silences and acknowledgements.
 * A closed incident can reopen. Each period from opening to closing is an *episode*.
 * A *return* is a failure that comes back soon after its recovery.
@@ -77,24 +77,24 @@ class Incident(IncidentRecord):
             return self.scope.get("service", "")
         return alert.service
 
-    def part_of(self, service: str | None) -> AffectedService | None:
-        """Return a service's part in it, or None if it has none."""
-        return _part_of(self, service)
+    def affected_service(self, service: str | None) -> AffectedService | None:
+        """Return a service's entry in it, or None if it has none."""
+        return _affected_in(self, service)
 
-    def returns_of(self, part: AffectedService | None) -> Returns | None:
-        """Return the record of a part's returns or, without a part, of the job's, or None if there were none."""
-        if part:
-            return part.returns
+    def returns_of(self, affected: AffectedService | None) -> Returns | None:
+        """Return the record of a service's returns or, without ``affected``, of the job's; None if there were none."""
+        if affected:
+            return affected.returns
         if self.job:
             return self.job.returns
         return None
 
-    def failing_since(self, part: AffectedService | None) -> float:
-        """Return the start of the latest failure of a service's part, or else of the incident as a whole."""
-        if returns := self.returns_of(part):
+    def failing_since(self, affected: AffectedService | None) -> float:
+        """Return the start of the latest failure of an affected service, or else of the incident as a whole."""
+        if returns := self.returns_of(affected):
             return returns.since
-        if part:
-            return part.since or self.first_failure_at
+        if affected:
+            return affected.since or self.first_failure_at
         if self.job:
             return self.job.since
         return self.first_failure_at
@@ -107,9 +107,9 @@ class Incident(IncidentRecord):
         """
         if self.closed_at is None:
             return None
-        ends_of_parts = [part.until for part in self.affected if part.until is not None]
-        if ends_of_parts:
-            ended_at = max(ends_of_parts)
+        ends_of_services = [each.until for each in self.affected if each.until is not None]
+        if ends_of_services:
+            ended_at = max(ends_of_services)
         elif self.recovery is not None and self.recovery.successes:
             # Requests have succeeded since the last failure, so that failure marks the end.
             ended_at = self.recovery.last_failure_at
@@ -210,12 +210,12 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
             return tuple(replace(alert, phase="ended") for alert in incident.alerts)
         return incident.alerts
     if incident.affected:
-        return tuple(_alert_of_part(incident, part) for part in incident.affected)
+        return tuple(_alert_of_affected(incident, each) for each in incident.affected)
     return (_alert_of_whole(incident),)
 
 
 def _alert_of_whole(incident: Incident) -> AlertStatus:
-    alert = _derived_alert(incident, part=None)
+    alert = _derived_alert(incident, affected=None)
     # Most kinds of trouble (problems of fivenines itself) are announced only once, so their updates are not counted.
     if incident.trouble and not incident.trouble.notifies_each_report:
         return alert
@@ -226,23 +226,23 @@ def _alert_of_whole(incident: Incident) -> AlertStatus:
     return alert
 
 
-def _alert_of_part(incident: Incident, part: AffectedService) -> AlertStatus:
-    alert = _derived_alert(incident, part)
+def _alert_of_affected(incident: Incident, affected: AffectedService) -> AlertStatus:
+    alert = _derived_alert(incident, affected)
     # ``was_due`` becomes true once the service has been down long enough to page (its ``page_after``).
-    if part.was_due:
+    if affected.was_due:
         return alert
     # Until then, any page or acknowledgement that the incident has belongs to another service.
     return replace(alert, pages=0, paged_for=None, acknowledged_at=None, acknowledged_by=None)
 
 
-def _derived_alert(incident: Incident, part: AffectedService | None) -> AlertStatus:
+def _derived_alert(incident: Incident, affected: AffectedService | None) -> AlertStatus:
     has_paged = incident.paged_at is not None
-    returns = incident.returns_of(part)
+    returns = incident.returns_of(affected)
     return AlertStatus(
-        service=part.service if part else WHOLE_INCIDENT,
-        phase=_phase_of(incident, part),
+        service=affected.service if affected else WHOLE_INCIDENT,
+        phase=_phase_of(incident, affected),
         # An outage is identified by the number of earlier episodes, and of the service's earlier failures.
-        outage=(len(incident.earlier), len(part.earlier) if part else 0),
+        outage=(len(incident.earlier), len(affected.earlier) if affected else 0),
         pages=1 if has_paged else 0,
         reason=incident.reason,
         paged_for=FIRST_FAILURE if has_paged else None,
@@ -254,31 +254,31 @@ def _derived_alert(incident: Incident, part: AffectedService | None) -> AlertSta
     )
 
 
-def _phase_of(incident: Incident, part: AffectedService | None) -> Phase:
+def _phase_of(incident: Incident, affected: AffectedService | None) -> Phase:
     if incident.state == "closed":
         return "ended"
-    if part is None:
+    if affected is None:
         return "firing"
-    if part.state == "recovered":
+    if affected.state == "recovered":
         return "ended"
-    return "firing" if part.was_due else "pending"
+    return "firing" if affected.was_due else "pending"
 
 
 def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Incident:
     """Return the incident's version in ``current``, which holds incidents by id with up-to-date statistics.
 
-    Only the statistics are wanted. So if the state of the incident or of a part differs in that version, the given
+    Only the statistics are wanted. So if the state of the incident or of an entry differs in that version, the given
     incident is returned instead.
     """
     newer = current.get(incident.id, incident)
-    if newer.state == incident.state and _states_of_parts(newer) == _states_of_parts(incident):
+    if newer.state == incident.state and _states_of_services(newer) == _states_of_services(incident):
         return newer
     return incident
 
 
-def _states_of_parts(incident: Incident) -> dict[str, str]:
+def _states_of_services(incident: Incident) -> dict[str, str]:
     # Their order does not count. It changes when a flapping cause recovers, and the figures must then stay current.
-    return {part.service: part.state for part in incident.affected}
+    return {each.service: each.state for each in incident.affected}
 
 
 def outages_in(episode: Episode | Incident, service: str | None = None) -> list[Outage]:
@@ -286,19 +286,19 @@ def outages_in(episode: Episode | Incident, service: str | None = None) -> list[
     if episode.closed_reason == CENTRE_CUT_OFF:
         return []
     ended_at = episode.ended_at or episode.closed_at
-    part = _part_of(episode, service)
-    # An ``Episode`` is always an earlier one. If it has parts but none for this service, the service joined later.
-    joined_in_later_episode = isinstance(episode, Episode) and service and episode.affected and part is None
+    affected = _affected_in(episode, service)
+    # An ``Episode`` is always an earlier one. If it has entries but none for this service, the service joined later.
+    joined_in_later_episode = isinstance(episode, Episode) and service and episode.affected and affected is None
     if joined_in_later_episode:
         return []
     # A service that shared the episode with others has its own times. Otherwise the episode's times apply.
-    if part is not None and part.since is not None and len(episode.affected) > 1:
-        return [*part.earlier, (part.since, part.until or ended_at)]
+    if affected is not None and affected.since is not None and len(episode.affected) > 1:
+        return [*affected.earlier, (affected.since, affected.until or ended_at)]
     return [(episode.first_failure_at, ended_at)]
 
 
-def _part_of(episode: Episode | Incident, service: str | None) -> AffectedService | None:
-    return next((part for part in episode.affected if part.service == service), None)
+def _affected_in(episode: Episode | Incident, service: str | None) -> AffectedService | None:
+    return next((each for each in episode.affected if each.service == service), None)
 
 
 def once_in_years(log_years: float) -> float:

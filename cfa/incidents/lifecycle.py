@@ -288,16 +288,16 @@ def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
     the error budget (the allowed downtime) counts as spent.
     """
     lasted = duration(cut_off.until - cut_off.since)
-    # Each part is one affected service. Its failure ends with the cut-off, but never before its own start.
-    recovered_parts = tuple(
-        replace(part, state="recovered", until=max(cut_off.until, part.since or 0.0), budget_burned=0.0, note="")
-        for part in incident.affected
+    # An affected service's failure ends with the cut-off, but never before its own start.
+    recovered_services = tuple(
+        replace(each, state="recovered", until=max(cut_off.until, each.since or 0.0), budget_burned=0.0, note="")
+        for each in incident.affected
     )
     return replace(
         incident,
         summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
         evidence=replace(incident.evidence, budget_burned=0.0),
-        affected=recovered_parts,
+        affected=recovered_services,
     )
 
 

@@ -34,7 +34,7 @@ class Window:
     the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming:
     for a repetition, that is the end of the previous window.
 
-    A team's mute may have had ``revisions`` since it was created, so ask :meth:`parts` which services it covers.
+    A team's mute may have had ``revisions`` since it was created, so ask :meth:`pieces` which services it covers.
     """
 
     mute: Mute
@@ -45,8 +45,8 @@ class Window:
     end: float
     revisions: Sequence[Revision] = ()
 
-    def parts(self) -> list[Self]:
-        """Return the window divided wherever its services changed, each part with the mute as it was at that time."""
+    def pieces(self) -> list[Self]:
+        """Return the window divided wherever its services changed, each piece with the mute as it was at that time."""
         changes = {revision.at for revision in self.revisions if self.start < revision.at < self.end}
         return [
             replace(self, mute=self._mute_at(start), start=start, end=end, revisions=())

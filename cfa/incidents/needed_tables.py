@@ -8,7 +8,7 @@ explains a service's failure only if both began together, or if the service bega
 not much higher than the tables'. For example, tables that have failed 5 % of requests since 12:00 do not explain a shop
 that goes down completely at 12:30.
 
-An *alert* is one service's problem within an incident. A ``part`` holds that service's own times and counts, and is
+An *alert* is one service's problem within an incident. ``affected`` holds that service's own times and counts, and is
 None if the incident is not about checks.
 """
 
@@ -63,8 +63,8 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
     return owners
 
 
-def can_explain(cause: Incident, incident: Incident, part: AffectedService | None, inventory: Inventory) -> bool:
-    """Return whether ``cause``, an incident of a needed service, explains the failure of ``part`` in ``incident``."""
+def can_explain(cause: Incident, incident: Incident, affected: AffectedService | None, inventory: Inventory) -> bool:
+    """Return whether ``cause``, a needed service's incident, explains the failure of ``affected`` in ``incident``."""
     is_of_whole_service = "service" in cause.scope
     # Failing checks, a failing job and a whole service's failing requests always explain it. The rest is about tables.
     if cause.source in (Source.CHECKS, Source.JOB):
@@ -72,14 +72,14 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
     if cause.source is Source.COUNTERS and is_of_whole_service:
         return True
 
-    seconds_later = incident.failing_since(part) - cause.first_failure_at
+    seconds_later = incident.failing_since(affected) - cause.first_failure_at
     if seconds_later < -SAME_TIME_SECONDS:
         return False  # the service failed before the tables did
     if cause.source is Source.COUNTERS:
         seconds_later -= SLOT_SECONDS
     # A service without counts of its own is taken to fail completely.
-    own_ratio = part.failures / part.attempts if part and part.attempts else 1.0
-    began_together = seconds_later <= SAME_TIME_SECONDS + _seconds_to_first_failure(part, own_ratio, inventory)
+    own_ratio = affected.failures / affected.attempts if affected and affected.attempts else 1.0
+    began_together = seconds_later <= SAME_TIME_SECONDS + _seconds_to_first_failure(affected, own_ratio, inventory)
     if began_together:
         return True
 
@@ -94,16 +94,16 @@ def can_explain(cause: Incident, incident: Incident, part: AffectedService | Non
     return own_ratio < MAX_RATIO_FACTOR * failure_ratio_in_scope * share_of_requests_in_scope
 
 
-def _seconds_to_first_failure(part: AffectedService | None, failure_ratio: float, inventory: Inventory) -> float:
+def _seconds_to_first_failure(affected: AffectedService | None, failure_ratio: float, inventory: Inventory) -> float:
     """Return how long a fault takes to show in a service. If one probe in ten fails, that is ten intervals."""
-    interval = _probe_interval(part, inventory)
+    interval = _probe_interval(affected, inventory)
     return min(interval / failure_ratio, MAX_INTERVAL_SECONDS) if failure_ratio else interval
 
 
-def _probe_interval(part: AffectedService | None, inventory: Inventory) -> float:
+def _probe_interval(affected: AffectedService | None, inventory: Inventory) -> float:
     """Return the shortest interval of a service's failing checks, but at most ``MAX_INTERVAL_SECONDS``."""
     intervals = [MAX_INTERVAL_SECONDS]
-    if part and part.service in inventory.services:
-        checks = inventory.services[part.service].checks.values()
-        intervals += [check.interval_seconds for check in checks if check.id in part.checks]
+    if affected and affected.service in inventory.services:
+        checks = inventory.services[affected.service].checks.values()
+        intervals += [check.interval_seconds for check in checks if check.id in affected.checks]
     return min(intervals)

@@ -53,8 +53,8 @@ class Needs:
     They read the other services' alerts in ``incidents``, which :mod:`cfa.incidents.triage` keeps current, and ask
     ``evidence`` for the latest probe results.
 
-    An alert is passed with its incident and its ``part``: the service's own entry among the services that fail in that
-    incident. ``part`` is None if the incident has no such entries, as for a scheduled job.
+    An alert is passed with its incident and ``affected``: the service's own entry among the services that fail in that
+    incident. ``affected`` is None if the incident has no such entries, as for a scheduled job.
     """
 
     def __init__(self, incidents: Mapping[str, TriagedIncident], evidence: Evidence, inventory: Inventory) -> None:
@@ -101,13 +101,13 @@ class Needs:
         return failing_since <= wide_since + FOLLOW_SECONDS + interval
 
     def with_causes(
-        self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
+        self, incident: Incident, alert: AlertStatus, affected: AffectedService | None, at: float
     ) -> AlertStatus:
         """Return the alert with a cause added for each needed service that has paged and can explain the failure."""
         follower = incident.service_of(alert)
         needed = self._inventory.dependencies_of(follower)
         known = {cause.service for cause in alert.causes}
-        began_at = (part.since if part else None) or NEVER
+        began_at = (affected.since if affected else None) or NEVER
         found = set()
         for other in self._alerts_of(needed - known):
             # If the shop was already failing when the database paged in the same incident, that page names both
@@ -118,15 +118,15 @@ class Needs:
             shares_the_page = began_before_page and not other.alert.is_acknowledged
             if shares_the_page or not self.is_explaining(other.incident, other.alert, at):
                 continue
-            if not self.is_in_reach(other.incident, other.service, follower, incident.failing_since(part)):
+            if not self.is_in_reach(other.incident, other.service, follower, incident.failing_since(affected)):
                 continue
-            if can_explain(other.incident, incident, part, self._inventory):
+            if can_explain(other.incident, incident, affected, self._inventory):
                 found.add(other.service)
         if not found:
             return alert
         return replace(alert, causes=(*alert.causes, *(Cause(service) for service in sorted(found))))
 
-    def awaits_cause(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> bool:
+    def awaits_cause(self, incident: Incident, alert: AlertStatus, affected: AffectedService | None, at: float) -> bool:
         """Return whether an alert's page should wait, because database tables that its service needs may page soon.
 
         A failing check pages within seconds, but the statistical test for failing tables may need longer. Without the
@@ -135,14 +135,14 @@ class Needs:
         needed = self._inventory.dependencies_of(alert.service)
         if not needed:
             return False
-        waited = at - incident.failing_since(part)
+        waited = at - incident.failing_since(affected)
         suspects = [suspect for suspect in self._evidence.suspects(at) if suspect.service in needed]
         if all(waited >= MAX_WAIT_SECONDS[suspect.source] for suspect in suspects):
             return False
         # If the service has just recovered, waiting any longer would let its alert end without a page.
         if not self._is_failing(incident, alert):
             return False
-        has_cause_already = bool(self.with_causes(incident, alert, part, at).causes)
+        has_cause_already = bool(self.with_causes(incident, alert, affected, at).causes)
         return not has_cause_already
 
     def awaits_unmuted_cause(self, incident: Incident, alert: AlertStatus, unmuted_at: float, at: float) -> bool:
@@ -163,13 +163,13 @@ class Needs:
         return False
 
     def follow_causes(
-        self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float
+        self, incident: Incident, alert: AlertStatus, affected: AffectedService | None, at: float
     ) -> AlertStatus:
         """Return the alert with each of its causes marked as failing or recovered.
 
         A cause that the alert has outlasted is dropped, and the alert then counts a new page.
         """
-        still_failing = self._failing_causes(incident, alert, part)
+        still_failing = self._failing_causes(incident, alert, affected)
         causes = []
         for cause in alert.causes:
             if cause.recovered_at is not None and self._has_outlasted(incident, alert, cause.recovered_at, at):
@@ -225,12 +225,12 @@ class Needs:
             return False
         return not services[cause.service].recipients <= services[follower.service].recipients
 
-    def _failing_causes(self, incident: Incident, alert: AlertStatus, part: AffectedService | None) -> set[str]:
+    def _failing_causes(self, incident: Incident, alert: AlertStatus, affected: AffectedService | None) -> set[str]:
         failing = set()
         for other in self._alerts_of(cause.service for cause in alert.causes):
             if other.alert.phase != "firing" or not other.alert.has_paged:
                 continue
-            if not can_explain(other.incident, incident, part, self._inventory):
+            if not can_explain(other.incident, incident, affected, self._inventory):
                 continue
             if self._has_stopped_explaining(other):
                 continue
@@ -271,9 +271,11 @@ class Needs:
             windows += [(mute, needed) for needed in needs_under(mute, service, self._inventory, region)]
         return windows
 
-    def as_follower(self, incident: Incident, alert: AlertStatus, part: AffectedService | None, at: float) -> Follower:
+    def as_follower(
+        self, incident: Incident, alert: AlertStatus, affected: AffectedService | None, at: float
+    ) -> Follower:
         """Return the alert as a :class:`Follower`, which decides whether a needed service's maintenance mutes it."""
-        failing_since = incident.failing_since(part)
+        failing_since = incident.failing_since(affected)
 
         def outlasts(recovered_at: float) -> bool:
             # The database came back at 12:00, and the shop began to fail only at 12:10. That is the shop's own failure.

@@ -22,7 +22,7 @@ from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import Incident
 from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
 from cfa.incidents.needs import Needs
-from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering_part
+from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering_affected
 from cfa.incidents.worsening import follow_failures
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
@@ -38,9 +38,9 @@ MAX_WAIT_FOR_PROBES_SECONDS = 60.0
 class Review:
     """The review of one incident's alerts at the time ``at``.
 
-    An alert is passed with its ``part``: the service's own entry among the services that fail in the incident. ``part``
-    is None if the incident has no such entries, and so has a single alert. ``needs`` has the rules for services that
-    depend on others, ``evidence`` gives the latest probe results, and ``faults`` reports exceptions.
+    An alert is passed with ``affected``: the service's own entry among the services that fail in the incident.
+    ``affected`` is None if the incident has no such entries, and so has a single alert. ``needs`` has the rules for
+    services that depend on others, ``evidence`` gives the latest probe results, and ``faults`` reports exceptions.
     """
 
     incident: Incident
@@ -51,7 +51,7 @@ class Review:
     inventory: Inventory
     faults: FaultBarrier
 
-    def reviewed(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+    def reviewed(self, alert: AlertStatus, affected: AffectedService | None) -> AlertStatus:
         """Return the alert with its mutes and its count of pages brought up to date."""
         # An ended alert is reviewed only at the moment at which it ends. Its mutes at that moment decide who is told of
         # the end, so they must not change afterwards.
@@ -59,9 +59,9 @@ class Review:
         if has_ended_earlier:
             return alert
         try:
-            alert = self._apply_mutes(alert, part)
+            alert = self._apply_mutes(alert, affected)
             if alert.is_firing_unmuted:
-                alert = self._apply_paging_rules(alert, part)
+                alert = self._apply_paging_rules(alert, affected)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
             self.faults.handle(f"incident {self.incident.id}", error)
             return self._without_rules(alert)
@@ -79,24 +79,24 @@ class Review:
 
     # --- Pages ---
 
-    def _apply_paging_rules(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+    def _apply_paging_rules(self, alert: AlertStatus, affected: AffectedService | None) -> AlertStatus:
         # A cause is a needed service whose page explains this failure. If the alert still fails well after a cause has
         # recovered, ``follow_causes`` drops that cause and counts a new page.
         if alert.causes:
-            alert = self.needs.follow_causes(self.incident, alert, part, self.at)
-        elif part and alert.is_announced:
+            alert = self.needs.follow_causes(self.incident, alert, affected, self.at)
+        elif affected and alert.is_announced:
             alert = self.needs.follow_shared_page(self.incident, alert, self.at)
         alert = self._confirm_restore(alert)
-        alert = self._end_acknowledgement_of_earlier_return(alert, part)
+        alert = self._end_acknowledgement_of_earlier_return(alert, affected)
 
-        failure = self._failure_to_page_for(part)
+        failure = self._failure_to_page_for(affected)
         if failure is not None and failure != alert.paged_for:
             # The page waits a moment if database tables that the service needs are about to page for the same outage.
-            if self.needs.awaits_cause(self.incident, alert, part, self.at):
+            if self.needs.awaits_cause(self.incident, alert, affected, self.at):
                 return alert
             if self._awaits_probes():
                 return alert
-            if self._is_acknowledged_return(alert, part):
+            if self._is_acknowledged_return(alert, affected):
                 alert = replace(alert, paged_for=failure)
             else:
                 reason = self.incident.reason if failure == FIRST_FAILURE else STAYS_DOWN
@@ -110,7 +110,7 @@ class Review:
         pages_now = alert.has_paged and alert.changed_at == self.at
         has_returned_without_page = alert.returns > 0 and not alert.has_paged
         if pages_now or has_returned_without_page:
-            alert = self.needs.with_causes(self.incident, alert, part, self.at)
+            alert = self.needs.with_causes(self.incident, alert, affected, self.at)
         return alert
 
     def _awaits_probes(self) -> bool:
@@ -125,25 +125,27 @@ class Review:
             return False
         return self.evidence.probes_may_locate(incident)
 
-    def _is_acknowledged_return(self, alert: AlertStatus, part: AffectedService | None) -> bool:
+    def _is_acknowledged_return(self, alert: AlertStatus, affected: AffectedService | None) -> bool:
         """Return whether somebody has acknowledged the alert during its latest return. They know that it may last."""
-        returns = self.incident.returns_of(part)
+        returns = self.incident.returns_of(affected)
         return returns is not None and alert.acknowledged_at is not None and alert.acknowledged_at >= returns.since
 
-    def _end_acknowledgement_of_earlier_return(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+    def _end_acknowledgement_of_earlier_return(
+        self, alert: AlertStatus, affected: AffectedService | None
+    ) -> AlertStatus:
         """Announce a return that has begun since the acknowledgement. Whoever gave that may think that it is over."""
-        if not alert.returns or not alert.is_acknowledged or self._is_acknowledged_return(alert, part):
+        if not alert.returns or not alert.is_acknowledged or self._is_acknowledged_return(alert, affected):
             return alert
         return replace(alert.with_change(RETURNED), acknowledged_at=None, acknowledged_by=None)
 
-    def _failure_to_page_for(self, part: AffectedService | None) -> int | None:
+    def _failure_to_page_for(self, affected: AffectedService | None) -> int | None:
         """Return the failure that the detector wants a page for: ``FIRST_FAILURE``, a return's number, or None."""
         if self.incident.paged_at is None:  # the detector has not asked for any page
             return None
         # ``was_due`` is false until the service has been down for its own ``page_after``.
-        if part and not part.was_due:
+        if affected and not affected.was_due:
             return None
-        returns = self.incident.returns_of(part)
+        returns = self.incident.returns_of(affected)
         if returns is None:
             return FIRST_FAILURE
         # A return pages only if the service stays down. ``lasting`` is the number of the latest return in which it
@@ -168,21 +170,21 @@ class Review:
 
     # --- Mutes ---
 
-    def _apply_mutes(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
-        muted_by = {*self._own_mutes(alert, part), *self._covering_windows_of_needed(alert, part)}
+    def _apply_mutes(self, alert: AlertStatus, affected: AffectedService | None) -> AlertStatus:
+        muted_by = {*self._own_mutes(alert, affected), *self._covering_windows_of_needed(alert, affected)}
         if muted_by:
             return replace(alert, muted_by=tuple(sorted(muted_by)), unmuted_at=None)
         if alert.muted_by and alert.phase != "ended":
-            return self._unmute(alert, part)
+            return self._unmute(alert, affected)
         return alert
 
-    def _own_mutes(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
+    def _own_mutes(self, alert: AlertStatus, affected: AffectedService | None) -> list[str]:
         """Return the silences and windows that cover an alert, and the other incidents that explain it."""
         incident = self.incident
         mutes = active_mutes(self.mutes, self.at)
         # ``expand_scope`` adds the enclosing scopes, so that a mute for a zone also covers a router in that zone.
-        if part:
-            return ids_covering_part(mutes, part, incident.severity, self.evidence.expand_scope)
+        if affected:
+            return ids_covering_affected(mutes, affected, incident.severity, self.evidence.expand_scope)
         ids = ids_covering(mutes, incident.scope, incident.severity, incident.operations, self.evidence.expand_scope)
         # An explanation that turns up after the page does not take it back.
         if not alert.has_paged:
@@ -195,18 +197,18 @@ class Review:
             return []
         return self.needs.windows_of_needed(self.incident.service_of(alert), self.mutes, self.at)
 
-    def _covering_windows_of_needed(self, alert: AlertStatus, part: AffectedService | None) -> list[str]:
+    def _covering_windows_of_needed(self, alert: AlertStatus, affected: AffectedService | None) -> list[str]:
         """Return the ids of the needed services' windows whose maintenance explains the failure, or may yet do so."""
         ids = []
         for window, needed in self._windows_of_needed(alert):
             # ``is_covered`` compares the time of this failure with the times at which the needed service failed.
-            follower = self.needs.as_follower(self.incident, alert, part, self.at)
+            follower = self.needs.as_follower(self.incident, alert, affected, self.at)
             needed_results = self.needs.results_of(needed)
             if follower.is_covered(window, needed_results, self.at):
                 ids.append(window.id)
         return ids
 
-    def _unmute(self, alert: AlertStatus, part: AffectedService | None) -> AlertStatus:
+    def _unmute(self, alert: AlertStatus, affected: AffectedService | None) -> AlertStatus:
         """Return the new status of an alert that its mutes no longer cover.
 
         The alert pages if it still fails and nobody has acknowledged the failure.
@@ -227,11 +229,11 @@ class Review:
             reason = NOT_EXPLAINED
 
         alert = replace(alert, muted_by=(), unmuted_at=None)
-        failure = self._failure_to_page_for(part)
+        failure = self._failure_to_page_for(affected)
         if failure is None:
             return alert
         # Whoever acknowledged this failure has it in hand, unless it has since spread beyond what they silenced.
-        knows_failure = alert.paged_for == failure or self._is_acknowledged_return(alert, part)
+        knows_failure = alert.paged_for == failure or self._is_acknowledged_return(alert, affected)
         is_taken = alert.is_acknowledged and knows_failure and reason != BROADER
         if is_taken:
             return alert

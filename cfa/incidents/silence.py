@@ -161,11 +161,11 @@ def ids_covering(
     return [mute.id for mute in mutes if mute.applies_to(severity, operations, full_scope)]
 
 
-def ids_covering_part(
-    mutes: Sequence[Mute], part: AffectedService, severity: Severity, expand: ExpandScope
+def ids_covering_affected(
+    mutes: Sequence[Mute], affected: AffectedService, severity: Severity, expand: ExpandScope
 ) -> list[str]:
-    """Return the ids of the mutes that cover one service's part in an incident about checks. A check counts as a read."""
-    return ids_covering(mutes, {"service": part.service, **part.scope}, severity, ("read",), expand)
+    """Return the ids of the mutes that cover one service in an incident about checks. A check counts as a read."""
+    return ids_covering(mutes, {"service": affected.service, **affected.scope}, severity, ("read",), expand)
 
 
 def patterns_in(key: str, value: str) -> list[str]:

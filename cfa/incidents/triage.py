@@ -1,8 +1,8 @@
 """Apply mutes and operator actions to the detectors' incidents, and add each alert's status (pure).
 
 Every event from the detectors passes through triage before delivery. A *mute* is a silence or a maintenance window.
-Services whose checks fail together share an incident, in which each has a *part*. An *alert* is the paging status of
-one part, or of the whole incident if it has no parts. :mod:`cfa.incidents.review` has the rules for *reviewing* one
+Services whose checks fail together share an incident, in which each has an entry. An *alert* is the paging status of
+one entry, or of the whole incident if it has no entries. :mod:`cfa.incidents.review` has the rules for *reviewing* one
 alert, which brings its mutes and pages up to date. This module keeps the state, and turns changes into events.
 
 Triage knows nothing of destinations, and only counts pages. An alert *has paged* once a page was counted for it.
@@ -25,7 +25,7 @@ from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.mute_reasons import mute_reason, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.review import Review
-from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_part
+from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_affected
 from cfa.incidents.source import Source
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
@@ -109,7 +109,7 @@ class Triage:
 
         # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
         # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
-        # the changes itself by comparing each service's part with what it last sent.
+        # the changes itself by comparing each service's entry with what it last sent.
         has_news = event.event == "updated" and event.reason != FIGURES and event.incident.source is not Source.CHECKS
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
@@ -156,7 +156,7 @@ class Triage:
             faults=self.faults,
         )
         was_muted_by = triaged.muted_by
-        changes = [_Change(alert, review.reviewed(alert, part)) for alert, part in triaged.alerts_with_parts()]
+        changes = [_Change(alert, review.reviewed(alert, each)) for alert, each in triaged.alerts_with_affected()]
         triaged.alerts = [change.after for change in changes]
         if not any(change.concerns_delivery for change in changes):
             return []
@@ -215,9 +215,9 @@ class Triage:
         """Return the active mutes, each with the times of its current window."""
         return active_mutes(self.mutes, at)
 
-    def mutes_covering(self, part: AffectedService, severity: Severity, at: float) -> list[str]:
-        """Return the ids of the active mutes that cover one service's part in an incident about checks."""
-        return ids_covering_part(self.active_mutes(at), part, severity, self.expand_scope)
+    def mutes_covering(self, affected: AffectedService, severity: Severity, at: float) -> list[str]:
+        """Return the ids of the active mutes that cover one service in an incident about checks."""
+        return ids_covering_affected(self.active_mutes(at), affected, severity, self.expand_scope)
 
     def times_muted(self, service: str, at: float) -> list[Span]:
         """Return the start and end of the mutes of a whole service that have ended lately."""

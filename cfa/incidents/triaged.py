@@ -3,7 +3,7 @@
 A detector opens and closes incidents. *Triage* is the next step: it applies acknowledgements and mutes (silences,
 maintenance windows and broader incidents), and decides whether a page is really due.
 
-An incident about checks has one *part* for each affected service, and triage keeps one *alert* for each part. Any other
+An incident about checks has one entry for each affected service, and triage keeps one *alert* for each entry. Any other
 incident has a single alert, whose service is ``WHOLE_INCIDENT``.
 """
 
@@ -39,7 +39,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     incident: Incident
     """The detector's latest version, without anything that operators added."""
     alerts: list[AlertStatus] = []
-    """One alert for each part of the incident, in the same order, or a single alert if the incident has no parts."""
+    """One alert for each entry of the incident, in the same order, or a single alert if the incident has no entries."""
     paged_at: Timestamp | None = msgspec.field(default=None, name="told_at")
     """The time of the latest page. The detector's own ``paged_at`` only says when the detector asked for a page."""
     held_back_pages: list[Timestamp] = msgspec.field(default_factory=list, name="hushed")
@@ -74,8 +74,8 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         self.incident = incident
         self.alerts = alerts
 
-    def alerts_with_parts(self) -> list[tuple[AlertStatus, AffectedService | None]]:
-        """Return each alert with its service's part, or with None if the alert stands for the whole incident."""
+    def alerts_with_affected(self) -> list[tuple[AlertStatus, AffectedService | None]]:
+        """Return each alert with its service's entry, or with None if the alert stands for the whole incident."""
         if self.incident.affected:
             return list(zip(self.alerts, self.incident.affected, strict=True))
         return [(alert, None) for alert in self.alerts]
@@ -177,7 +177,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             incident,
             cause=self._current_cause(incident),
             related=self._related_services(incident),
-            affected=self._parts_with_acknowledgements(incident),
+            affected=self._affected_with_acknowledgements(incident),
             alerts=tuple(self.alerts),
             paged_at=self.paged_at,
             acknowledged_at=acknowledged.acknowledged_at if acknowledged else None,
@@ -214,11 +214,11 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
                     related.append(cause.service)
         return tuple(dict.fromkeys(related))
 
-    def _parts_with_acknowledgements(self, incident: Incident) -> tuple[AffectedService, ...]:
+    def _affected_with_acknowledgements(self, incident: Incident) -> tuple[AffectedService, ...]:
         operators = {alert.service: alert.acknowledged_by for alert in self.alerts if alert.acknowledged_by}
         return tuple(
-            replace(part, acknowledged_by=operators[part.service]) if part.service in operators else part
-            for part in incident.affected
+            replace(each, acknowledged_by=operators[each.service]) if each.service in operators else each
+            for each in incident.affected
         )
 
     def _annotated(self, entry: TimelineEntry) -> TimelineEntry:

@@ -84,23 +84,23 @@ def what_changed(situation: Situation, reason: str, changes: Sequence[Change]) -
 
 
 def _services_by_kind(situation: Situation, changes: Sequence[Change]) -> dict[str, list[str]]:
-    parts = {part.service: part for part in situation.incident.affected}
+    affected_services = {each.service: each for each in situation.incident.affected}
     services_by_kind: dict[str, list[str]] = {}
     for change in changes:
-        if change.service not in parts:
+        if change.service not in affected_services:
             continue
-        kind = _kind_of(change, parts[change.service])
+        kind = _kind_of(change, affected_services[change.service])
         # A message about a single service need not say which one has changed.
-        is_obvious = len(parts) == 1 and kind in (WORSE, RETURNED, FOLLOWS)
+        is_obvious = len(affected_services) == 1 and kind in (WORSE, RETURNED, FOLLOWS)
         if kind in _OF_SERVICES and not is_obvious:
             services_by_kind.setdefault(kind, []).append(change.service)
     return services_by_kind
 
 
-def _kind_of(change: Change, part: AffectedService) -> str:
-    if part.state != "recovered":
-        return _TRAFFIC_CHANGED if change.reason == CHANGED and part.traffic else change.reason
-    return _RECOVERED if part.has_recovered else _CLOSED
+def _kind_of(change: Change, affected: AffectedService) -> str:
+    if affected.state != "recovered":
+        return _TRAFFIC_CHANGED if change.reason == CHANGED and affected.traffic else change.reason
+    return _RECOVERED if affected.has_recovered else _CLOSED
 
 
 def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
@@ -113,7 +113,7 @@ def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wordin
 def _needed_by(situation: Situation, kind: str, services: Sequence[str]) -> str:
     """Name the service that these need, if only one can be meant."""
     needed = {name for service in services for name in situation.inventory.dependencies_of(service)}
-    failing = {part.service for part in situation.incident.affected if part.state != "recovered"}
+    failing = {each.service for each in situation.incident.affected if each.state != "recovered"}
     failing.update(situation.incident.related)
     meant = needed & failing if kind == FOLLOWS else needed - failing
     candidates = sorted(meant or needed)

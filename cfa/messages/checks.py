@@ -32,30 +32,30 @@ PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")
 def describe_checks(situation: Situation) -> Description:
     """Describe one failing service, several that fail together, or a location that cannot reach them."""
     incident = situation.incident
-    parts = incident.affected or _parts_of_older(incident)
-    failing = [part for part in parts if part.state != "recovered"] or parts
-    first, names = failing[0], [part.service for part in failing]
+    affected_services = incident.affected or _affected_of_older(incident)
+    failing = [each for each in affected_services if each.state != "recovered"] or affected_services
+    first, names = failing[0], [each.service for each in failing]
     responses = response_facts(example_of(first.reason, [e for e in incident.examples if e.endpoint in first.checks]))
     if location := incident.scope.get("observer_zone"):
         return _describe_location(situation, location, failing, tuple(responses))
-    rows = _rows(situation, parts, with_origin=not _share_locations(situation.inventory, failing))
+    rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
     return Description(
-        subject=situation.names([part.service for part in parts]),
+        subject=situation.names([each.service for each in affected_services]),
         title=_title(situation, failing),
         lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
         services=tuple(names),
-        rows=tuple(rows) if len(parts) > 1 else (),
+        rows=tuple(rows) if len(affected_services) > 1 else (),
         facts=(
             *responses,
             *_traffic_facts(situation.inventory, failing),
-            *(_healthy_facts(situation, first) if len(parts) == 1 else ()),
+            *(_healthy_facts(situation, first) if len(affected_services) == 1 else ()),
         ),
         steps=tuple(_steps(situation, failing)),
     )
 
 
-def _parts_of_older(incident: Incident) -> tuple[AffectedService, ...]:
-    """Return the parts of an incident that an older release stored, which kept only totals for all its services."""
+def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
+    """Return the affected services of an incident from an older release, which kept only their totals."""
     reason, example = incident.main_reason, example_of(incident.main_reason, incident.examples)
     return tuple(
         AffectedService(
@@ -73,59 +73,61 @@ def _parts_of_older(incident: Incident) -> tuple[AffectedService, ...]:
 
 def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident, first = situation.incident, failing[0]
-    names, phrase = situation.names([part.service for part in failing]), phrase_of(first.reason, first.status)
+    names, phrase = situation.names([each.service for each in failing]), phrase_of(first.reason, first.status)
     place = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
     place += f" at {incident.scope['router']}" if "router" in incident.scope else ""
     if len(failing) == 1:
         return f"{names}{place}: {'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
     if incident.cause:
-        others = situation.names([part.service for part in failing[1:]])
+        others = situation.names([each.service for each in failing[1:]])
         return (
             f"{situation.names([first.service])}: {phrase}; {others} {'fails' if len(failing) == 2 else 'fail'} with it"
         )
     if address := _shared_address(failing):
         place = f" at {address}"
-    if all(phrase_of(part.reason, part.status) == phrase for part in failing):
+    if all(phrase_of(each.reason, each.status) == phrase for each in failing):
         return f"{names}{place}: {phrase}"
     return f"{names} fail{place or ' at the same time'}"
 
 
-def _is_partial(incident: Incident, part: AffectedService) -> bool:
+def _is_partial(incident: Incident, affected: AffectedService) -> bool:
     """Return whether only some of a service's probes fail. Older releases recorded only why the incident opened."""
-    if part.only_traffic:
+    if affected.only_traffic:
         return False
-    return incident.reason in PARTIAL_REASONS if part.down_since is None else not part.down_since
+    return incident.reason in PARTIAL_REASONS if affected.down_since is None else not affected.down_since
 
 
-def _shared_address(parts: Sequence[AffectedService]) -> str | None:
+def _shared_address(affected_services: Sequence[AffectedService]) -> str | None:
     """Return the address at which all of them fail, if there is one. A ping's port is 0."""
-    address = parts[0].address
-    return address.removesuffix(":0") if address and all(part.address == address for part in parts) else None
+    address = affected_services[0].address
+    return (
+        address.removesuffix(":0") if address and all(each.address == address for each in affected_services) else None
+    )
 
 
 def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     incident = situation.incident
     origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
-    if all(part.recovered_at for part in failing):
-        began = min(latest_start(part, incident) for part in failing)
-        ago = duration(situation.at - max(part.recovered_at or 0.0 for part in failing))
+    if all(each.recovered_at for each in failing):
+        began = min(latest_start(each, incident) for each in failing)
+        ago = duration(situation.at - max(each.recovered_at or 0.0 for each in failing))
         return f"Recovered {ago} ago; watching. It began at {situation.time(began)}."
 
     # A service that works again, and is only being watched, must not date the others' outage.
-    failing = [part for part in failing if not part.recovered_at]
-    began = min(latest_start(part, incident) for part in failing)
+    failing = [each for each in failing if not each.recovered_at]
+    began = min(latest_start(each, incident) for each in failing)
     since = situation.since_time(began)
     if len(failing) == 1 and (traffic := failing[0].only_traffic):
         again = " again" if failing[0].returns else ""
         return f"Failing{again} {since}. {who_sees_it(traffic)}."
-    partial = [part for part in failing if _is_partial(incident, part)]
+    partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):
         return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
     is_partly_up = partial or any(
-        part.only_traffic or part.healthy_checks or part.healthy_addresses for part in failing
+        each.only_traffic or each.healthy_checks or each.healthy_addresses for each in failing
     )
     state = "Failing" if is_partly_up else "Down"
-    if all(_has_failed_before(incident, part) for part in failing):
+    if all(_has_failed_before(incident, each) for each in failing):
         state += " again"
     down_at = went_down_at(failing)
     if down_at and down_at >= began:
@@ -136,30 +138,30 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     return f"{state} {since}{origin}."
 
 
-def _has_failed_before(incident: Incident, part: AffectedService) -> bool:
+def _has_failed_before(incident: Incident, affected: AffectedService) -> bool:
     # A service may fail for the first time in an incident that another has reopened.
-    return part.returns is not None or any(outages_in(episode, part.service) for episode in incident.earlier)
+    return affected.returns is not None or any(outages_in(episode, affected.service) for episode in incident.earlier)
 
 
 def _worsening(situation: Situation, failing: Sequence[AffectedService]) -> str:
     """Say what went down everywhere last, and when. Return nothing unless an outage began smaller than it is now."""
-    worsenings = [(part.worsening, part) for part in failing if part.worsening]
+    worsenings = [(affected.worsening, affected) for affected in failing if affected.worsening]
     if not worsenings:
         return ""
-    worsening, part = max(worsenings, key=lambda pair: pair[0].since)
+    worsening, affected = max(worsenings, key=lambda pair: pair[0].since)
     since = situation.since_time(worsening.since)
-    name = situation.names([part.service])
-    has_one_check = len(part.checks) + len(part.healthy_checks) == 1
+    name = situation.names([affected.service])
+    has_one_check = len(affected.checks) + len(affected.healthy_checks) == 1
     if has_one_check:
         return f"{name} has been down everywhere {since}"
-    request = _request_of(situation.inventory, part, worsening.check)
+    request = _request_of(situation.inventory, affected, worsening.check)
     return f"{request} of {name} has been down {since}"
 
 
 def _blip_remark(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
     """Explain why a page comes before ``page_after`` is over, if it does so for every service that has called for it."""
-    due = [part for part in failing if part.was_due]
-    seconds = min((part.blip_seconds for part in due), default=0.0)
+    due = [each for each in failing if each.was_due]
+    seconds = min((each.blip_seconds for each in due), default=0.0)
     incident = situation.incident
     is_first_page = incident.paged_at == incident.opened_at == situation.at
     if is_first_page and seconds >= 1:
@@ -168,66 +170,73 @@ def _blip_remark(situation: Situation, failing: Sequence[AffectedService]) -> It
 
 def _share_locations(inventory: Inventory, failing: Sequence[AffectedService]) -> bool:
     """Return True if one phrase about locations is true of every service."""
-    return len({(frozenset(part.locations), _origin(inventory, part)) for part in failing}) == 1
+    return len({(frozenset(each.locations), _origin(inventory, each)) for each in failing}) == 1
 
 
-def _origin(inventory: Inventory, part: AffectedService) -> str:
+def _origin(inventory: Inventory, affected: AffectedService) -> str:
     """Return the locations that see a service fail, as in ", from all 3 locations"; nothing if only one exists."""
-    locations = sorted(part.locations)
-    if len(locations) > 1 and set(locations) == _assigned_locations(inventory, part):
+    locations = sorted(affected.locations)
+    if len(locations) > 1 and set(locations) == _assigned_locations(inventory, affected):
         return ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
     return f", from {some_of(locations)}" if locations and len(inventory.locations) != 1 else ""
 
 
-def _assigned_locations(inventory: Inventory, part: AffectedService) -> set[str]:
+def _assigned_locations(inventory: Inventory, affected: AffectedService) -> set[str]:
     """Return the locations that run the failing checks; all of them if the inventory has none of those checks."""
-    service = inventory.services.get(part.service)
-    checks = [service.checks[name] for name in part.checks if name in service.checks] if service else []
+    service = inventory.services.get(affected.service)
+    checks = [service.checks[name] for name in affected.checks if name in service.checks] if service else []
     return {name for check in checks for name in inventory.locations_of(check)} or set(inventory.locations)
 
 
-def _rows(situation: Situation, parts: Sequence[AffectedService], *, with_origin: bool = False) -> Iterator[ServiceRow]:
+def _rows(
+    situation: Situation, affected_services: Sequence[AffectedService], *, with_origin: bool = False
+) -> Iterator[ServiceRow]:
     """Yield a row for each of the first services. The last row names all others, so that their owners find them."""
-    starts = [latest_start(part, situation.incident) for part in parts]
+    starts = [latest_start(affected, situation.incident) for affected in affected_services]
     began_apart = max(starts) - min(starts) > APART_SECONDS
-    for part, began in zip(parts[:MAX_ROWS], starts, strict=False):
-        text = _outcome(part)
+    for affected, began in zip(affected_services[:MAX_ROWS], starts, strict=False):
+        text = _outcome(affected)
         if text == "failing":
-            text = part.summary
-            if part.only_traffic:
-                text += f" at the {join_names(part.traffic_sources)}"
+            text = affected.summary
+            if affected.only_traffic:
+                text += f" at the {join_names(affected.traffic_sources)}"
             elif with_origin:
-                text += _origin(situation.inventory, part)
-            if part.traffic and (worst := outstanding_parts(part.traffic)):
+                text += _origin(situation.inventory, affected)
+            if affected.traffic and (worst := outstanding_parts(affected.traffic)):
                 text += f" ({worst})"
             if began_apart:
                 text += f", since {situation.time(began)}"
-        elif part.has_recovered and part.until:
-            text += f" at {situation.time(part.until)}"
-        yield ServiceRow(situation.names([part.service]), text)
+        elif affected.has_recovered and affected.until:
+            text += f" at {situation.time(affected.until)}"
+        yield ServiceRow(situation.names([affected.service]), text)
 
     for outcome in sorted(
-        {_outcome(part) for part in parts[MAX_ROWS:]}, key=lambda outcome: (outcome != "failing", outcome)
+        {_outcome(affected) for affected in affected_services[MAX_ROWS:]},
+        key=lambda outcome: (outcome != "failing", outcome),
     ):
-        more = [situation.inventory.title_of(part.service) for part in parts[MAX_ROWS:] if _outcome(part) == outcome]
+        more = [
+            situation.inventory.title_of(affected.service)
+            for affected in affected_services[MAX_ROWS:]
+            if _outcome(affected) == outcome
+        ]
         yield ServiceRow(f"Also {outcome}", some_of(more, limit=100))
 
 
-def _outcome(part: AffectedService) -> str:
-    if part.state != "recovered":
-        return "recovered; watching" if part.recovered_at else "failing"
+def _outcome(affected: AffectedService) -> str:
+    if affected.state != "recovered":
+        return "recovered; watching" if affected.recovered_at else "failing"
     return (
         "recovered"
-        if part.has_recovered
+        if affected.has_recovered
         else "no longer monitored"
-        if part.end_reason == NO_LONGER_WATCHED
+        if affected.end_reason == NO_LONGER_WATCHED
         else "closed"
     )
 
 
-def _request_of(inventory: Inventory, part: AffectedService, check: str) -> str:
+def _request_of(inventory: Inventory, affected: AffectedService, check: str) -> str:
     """Return what a check asks for, such as ``GET /cart``, or its name if it is not configured."""
-    service = inventory.services.get(part.service)
+    service = inventory.services.get(affected.service)
     if service is None or check not in service.checks:
         return check
     return short_request(service.checks[check].request or check)
@@ -235,25 +244,25 @@ def _request_of(inventory: Inventory, part: AffectedService, check: str) -> str:
 
 def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> Iterator[Fact]:
     """Yield what the real requests of a single service show. Without a failing check, the lead says who sees it."""
-    part = failing[0]
+    affected = failing[0]
     if len(failing) > 1:
         return
-    if part.traffic is None:
+    if affected.traffic is None:
         # Counts arrive later than probes, so it is too soon to say that the other sources see nothing.
-        service = inventory.services.get(part.service)
+        service = inventory.services.get(affected.service)
         if service and service.part_labels:
             yield Fact("Seen by", "checks")
         return
-    if part.checks:
-        yield Fact("Traffic", who_sees_it(part.traffic))
-    yield from traffic_facts(part.traffic)
+    if affected.checks:
+        yield Fact("Traffic", who_sees_it(affected.traffic))
+    yield from traffic_facts(affected.traffic)
 
 
-def _healthy_facts(situation: Situation, part: AffectedService) -> Iterator[Fact]:
-    if part.only_traffic:
+def _healthy_facts(situation: Situation, affected: AffectedService) -> Iterator[Fact]:
+    if affected.only_traffic:
         return
-    requests = [_request_of(situation.inventory, part, check) for check in part.healthy_checks]
-    if healthy := [*part.healthy_addresses, *requests]:
+    requests = [_request_of(situation.inventory, affected, check) for check in affected.healthy_checks]
+    if healthy := [*affected.healthy_addresses, *requests]:
         yield Fact("Still healthy", some_of(healthy))
 
 
@@ -274,14 +283,14 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
             yield f"take {place} out of the load balancer or DNS meanwhile"
 
 
-def _fails_only_over_ipv6(inventory: Inventory, part: AffectedService) -> bool:
+def _fails_only_over_ipv6(inventory: Inventory, affected: AffectedService) -> bool:
     """Return whether a name's IPv6 address fails while only its IPv4 addresses work."""
-    service = inventory.services.get(part.service)
+    service = inventory.services.get(affected.service)
     if service is None or any(check.addresses for check in service.checks.values()):
         return False  # ``ip`` does not choose among addresses that are written in the file
-    if part.address is None or not _is_ipv6(part.address):
+    if affected.address is None or not _is_ipv6(affected.address):
         return False
-    return bool(part.healthy_addresses) and not any(map(_is_ipv6, part.healthy_addresses))
+    return bool(affected.healthy_addresses) and not any(map(_is_ipv6, affected.healthy_addresses))
 
 
 def _is_ipv6(address: str) -> bool:
@@ -291,13 +300,13 @@ def _is_ipv6(address: str) -> bool:
 def _describe_location(
     situation: Situation, location: str, failing: Sequence[AffectedService], facts: tuple[Fact, ...]
 ) -> Description:
-    names, first = situation.names([part.service for part in failing]), failing[0]
-    others = sorted(set.intersection(*(set(part.healthy_locations) for part in failing)))
+    names, first = situation.names([each.service for each in failing]), failing[0]
+    others = sorted(set.intersection(*(set(each.healthy_locations) for each in failing)))
     return Description(
         subject=f"{names} from {location}",
         title=f"{location} cannot reach {names}: {phrase_of(first.reason, first.status)}",
         lead=f"Failing from {location} {situation.since}." + (f" Healthy from {join_names(others)}." if others else ""),
-        services=tuple(part.service for part in failing),
+        services=tuple(each.service for each in failing),
         rows=tuple(_rows(situation, failing)) if len(failing) > 1 else (),
         facts=(Fact("Note", first.note), *facts) if first.note else facts,
         steps=(f"check the network, DNS and firewall rules of {location}",),

@@ -104,9 +104,9 @@ def _acknowledgements(situation: Situation) -> str:
     """Say who has taken the incident or, if that is not one person, who has taken which of its failing services."""
     incident = situation.incident
     services_by_person: dict[str, list[str]] = {}
-    for part in incident.affected:
-        if part.acknowledged_by and part.state != "recovered":
-            services_by_person.setdefault(part.acknowledged_by, []).append(part.service)
+    for affected in incident.affected:
+        if affected.acknowledged_by and affected.state != "recovered":
+            services_by_person.setdefault(affected.acknowledged_by, []).append(affected.service)
     if incident.acknowledged_by and len(services_by_person) <= 1:
         return f"Acknowledged by {incident.acknowledged_by}."
     return " ".join(
@@ -139,19 +139,21 @@ def _closing_message(situation: Situation, description: Description, context: Me
 
 def _remark_facts(situation: Situation) -> Iterator[Fact]:
     """Yield each remark of the detector once, with the services that it is about unless it is about all."""
-    parts = situation.incident.affected
-    for note in dict.fromkeys(part.note for part in parts if part.note):
-        services = [part.service for part in parts if part.note == note]
-        yield Fact("Note" if len(services) == len(parts) else f"Note on {situation.names(services)}", note)
+    affected_services = situation.incident.affected
+    for note in dict.fromkeys(affected.note for affected in affected_services if affected.note):
+        services = [affected.service for affected in affected_services if affected.note == note]
+        yield Fact("Note" if len(services) == len(affected_services) else f"Note on {situation.names(services)}", note)
 
 
 def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:
     """Yield how long each of a few services was down in its latest outage."""
     incident = situation.incident
-    for part in incident.affected if 1 < len(incident.affected) <= 10 else ():
-        began, ended = incident.outages(part.service)[-1]
-        began = max(began, latest_start(part, incident))
-        yield ServiceRow(situation.names([part.service]), f"{duration((ended or began) - began)}, {part.summary}")
+    for affected in incident.affected if 1 < len(incident.affected) <= 10 else ():
+        began, ended = incident.outages(affected.service)[-1]
+        began = max(began, latest_start(affected, incident))
+        yield ServiceRow(
+            situation.names([affected.service]), f"{duration((ended or began) - began)}, {affected.summary}"
+        )
 
 
 def _note_facts(incident: Incident, at: float) -> Iterator[Fact]:

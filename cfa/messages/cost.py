@@ -14,23 +14,26 @@ def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]
     incident, services = situation.incident, situation.inventory.services
     label = "Cost so far" if incident.state == "open" else "Cost"
     has_checks = any(services[name].checks for name in description.services if name in services)
-    still_failing = [part for part in incident.affected if part.state != "recovered"]
-    parts = still_failing or incident.affected
-    if any(part.downtime_seconds for part in parts):
-        yield Fact(label, _downtime(situation, parts))
+    still_failing = [each for each in incident.affected if each.state != "recovered"]
+    affected_services = still_failing or incident.affected
+    if any(each.downtime_seconds for each in affected_services):
+        yield Fact(label, _downtime(situation, affected_services))
     elif description.spends_budget and incident.evidence.budget_burned and not has_checks:
         yield Fact(label, f"{budget_percent(incident.evidence.budget_burned)} of the 30-day error budget")
 
 
-def _downtime(situation: Situation, parts: Sequence[AffectedService]) -> str:
+def _downtime(situation: Situation, affected_services: Sequence[AffectedService]) -> str:
     """Compare downtime with the objective's allowance, for the service that has lost most of its own."""
     incident = situation.incident
 
-    def allowed(part: AffectedService) -> float:
-        service = situation.inventory.services.get(part.service)
+    def allowed(affected: AffectedService) -> float:
+        service = situation.inventory.services.get(affected.service)
         return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
 
-    worst = max(parts, key=lambda part: (part.downtime_seconds or 0.0) / (allowed(part) or BUDGET_SECONDS))
+    worst = max(
+        affected_services,
+        key=lambda affected: (affected.downtime_seconds or 0.0) / (allowed(affected) or BUDGET_SECONDS),
+    )
     seconds = worst.downtime_seconds or 0.0
     # Downtime is recorded in whole seconds. That alone must not make it longer than the outage in the same message.
     lasted = situation.at - (worst.since or 0.0)

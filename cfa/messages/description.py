@@ -71,16 +71,18 @@ def some_of(names: Sequence[str], limit: int = MAX_NAMES) -> str:
     return join_names(names if len(names) <= limit else [*names[: limit - 1], f"{len(names) - limit + 1} more"])
 
 
-def went_down_at(parts: Sequence[AffectedService]) -> float | None:
+def went_down_at(affected_services: Sequence[AffectedService]) -> float | None:
     """Return the start of a total outage that followed other failures, or None unless every service had one."""
-    starts = [part.down_since for part in parts if part.down_since and part.since and part.down_since > part.since]
-    return min(starts) if starts and len(starts) == len(parts) else None
+    starts = [
+        each.down_since for each in affected_services if each.down_since and each.since and each.down_since > each.since
+    ]
+    return min(starts) if starts and len(starts) == len(affected_services) else None
 
 
-def latest_start(part: AffectedService, incident: Incident) -> float:
+def latest_start(affected: AffectedService, incident: Incident) -> float:
     """Return when a service's latest outage began. If the service flaps, its alert has begun with an earlier one."""
-    since = part.since or incident.first_failure_at
-    return max(since, part.returns.since) if part.returns else since
+    since = affected.since or incident.first_failure_at
+    return max(since, affected.returns.since) if affected.returns else since
 
 
 def on_request(failures: Collection[FailureExample]) -> str:

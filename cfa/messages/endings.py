@@ -75,10 +75,10 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     began = situation.time(incident.first_failure_at)
     ended = situation.time(ended_at)
     seconds = incident.duration_seconds or 0.0
-    has_flapped = bool(incident.affected) and all(part.returns and part.returns.count > 1 for part in incident.affected)
+    has_flapped = bool(incident.affected) and all(each.returns and each.returns.count > 1 for each in incident.affected)
     if has_flapped:
         # The services worked for a part of the incident, so its whole length would overstate the outage.
-        latest_at = min(latest_start(part, incident) for part in incident.affected)
+        latest_at = min(latest_start(each, incident) for each in incident.affected)
         seconds = max(0.0, ended_at - latest_at)
         lead = f"It was last down from {situation.time(latest_at)} to {ended}. The first failure was at {began}."
     elif down_at := went_down_at(incident.affected):
@@ -87,12 +87,12 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     else:
         lead = f"It lasted from {began} to {ended}."
     # This all-clear comes ten minutes after the recovery, which would otherwise look like a delay.
-    if any(part.returns for part in incident.affected):
+    if any(each.returns for each in incident.affected):
         lead += " It had failed repeatedly, so its recovery was watched first."
 
     lasted = duration(seconds)
     # The service may have recovered at any time while fivenines was stopped.
-    unwatched_seconds = max((part.unwatched_seconds for part in incident.affected), default=0.0)
+    unwatched_seconds = max((each.unwatched_seconds for each in incident.affected), default=0.0)
     if unwatched_seconds >= MIN_UNWATCHED_SECONDS:
         lasted = f"at most {lasted}"
         lead += f" fivenines has no results for {duration(unwatched_seconds)} of that time."

@@ -11,36 +11,39 @@ from fivenines_core.wire.incident import AffectedService, IncidentEvidence
 
 def narrowed(incident: Incident, services: Collection[str], at: float) -> Incident:
     """Return the incident as if only these services were in it. If all of them have ended, it is closed by ``at``."""
-    parts = tuple(part for part in incident.affected if part.service in services)
-    if len(parts) in (0, len(incident.affected)):
+    affected_services = tuple(each for each in incident.affected if each.service in services)
+    if len(affected_services) in (0, len(incident.affected)):
         return incident
-    current = [part for part in parts if part.state != "recovered"]
-    subjects, names = current or parts, tuple(part.service for part in parts)
-    checks = tuple(sorted({check for part in parts for check in part.checks}))
-    summary = "; ".join(f"{part.service}: {part.summary}" for part in subjects[:20])
+    current = [each for each in affected_services if each.state != "recovered"]
+    subjects, names = current or affected_services, tuple(each.service for each in affected_services)
+    checks = tuple(sorted({check for each in affected_services for check in each.checks}))
+    summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
     view = replace(
         incident,
-        scope=subjects[0].scope if all(part.scope == subjects[0].scope for part in subjects) else incident.scope,
-        first_failure_at=min(part.since or incident.first_failure_at for part in parts),
+        scope=subjects[0].scope if all(each.scope == subjects[0].scope for each in subjects) else incident.scope,
+        first_failure_at=min(each.since or incident.first_failure_at for each in affected_services),
         summary=incident.summary if incident.is_retracted else summary,
-        evidence=_evidence(incident.evidence, parts),
+        evidence=_evidence(incident.evidence, affected_services),
         examples=tuple(example for example in incident.examples if example.endpoint in checks),
         blast_radius=replace(incident.blast_radius, endpoints=checks, tables=tuple(sorted(names))),
         services=names,
         checks=checks,
-        affected=parts,
+        affected=affected_services,
         cause=incident.cause if incident.cause in names and len(subjects) > 1 else None,
     )
-    reason = next((part.end_reason for part in parts if not part.has_recovered), "recovered")
+    reason = next((each.end_reason for each in affected_services if not each.has_recovered), "recovered")
     if current or (view.state == "closed" and view.closed_reason in (reason, CENTRE_CUT_OFF)):
         return view
     return close_incident(view, at, reason).incident
 
 
-def _evidence(whole: IncidentEvidence, parts: Sequence[AffectedService]) -> IncidentEvidence:
-    failures, attempts = sum(part.failures for part in parts), sum(part.attempts for part in parts)
+def _evidence(whole: IncidentEvidence, affected_services: Sequence[AffectedService]) -> IncidentEvidence:
+    failures, attempts = (
+        sum(each.failures for each in affected_services),
+        sum(each.attempts for each in affected_services),
+    )
     low, high = jeffreys_interval(failures, attempts) if attempts else (0.0, 0.0)
-    share, burned = failures / max(1, attempts), max(part.budget_burned or 0.0 for part in parts)
+    share, burned = failures / max(1, attempts), max(each.budget_burned or 0.0 for each in affected_services)
     return replace(
         whole, failures=failures, attempts=attempts, share=share, share_low=low, share_high=high, budget_burned=burned
     )

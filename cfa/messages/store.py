@@ -119,9 +119,9 @@ def _lead(situation: Situation, place: Place) -> str:
     connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
         incident.connection or "", ""
     )
-    is_part = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
-    overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_part else ""
-    return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_part else ''}{overall}."
+    is_partial = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
+    overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_partial else ""
+    return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}."
 
 
 def dependent_facts(situation: Situation) -> Iterator[Fact]:

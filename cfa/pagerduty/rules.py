@@ -73,7 +73,7 @@ def last_message_seen(
 def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, renames: Renames) -> list[str]:
     """Return the unacknowledged services that somebody has taken who acknowledged a page after the message ``seen``."""
     known = {renames.name(told.service): told for told in seen.told if told.is_open}
-    listed = {renames.name(part.service) for part in seen.incident.affected if part.until is None}
+    listed = {renames.name(each.service) for each in seen.incident.affected if each.until is None}
     covered = []
     for alert in covered_alerts(seen, tracked, page.destination, renames):
         service = alert.service

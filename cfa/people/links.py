@@ -64,13 +64,13 @@ def covered_alerts(
         return []
     reported = [told for told in sent.told if told.stage != "resolved"]
     named, pages = {renames.name(told.service) for told in reported}, {told.page_sent_at for told in reported} - {0.0}
-    earlier = {renames.name(part.service): len(part.earlier) for part in sent.incident.affected}
+    earlier = {renames.name(affected.service): len(affected.earlier) for affected in sent.incident.affected}
     own, covered = tracked.routed.get(destination, {}), []
     for told in record.open:
-        alert, part = tracked.alerts.get(told.service), tracked.parts.get(told.service)
-        returns = incident.returns_of(part)
+        alert, affected = tracked.alerts.get(told.service), tracked.affected_services.get(told.service)
+        returns = incident.returns_of(affected)
         has_come_back = (returns and returns.since > sent.at) or (
-            part and len(part.earlier) > earlier.get(part.service, 0)
+            affected and len(affected.earlier) > earlier.get(affected.service, 0)
         )
         if (
             alert

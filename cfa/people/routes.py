@@ -154,7 +154,7 @@ class PeopleApi:
         config = self._engine.config
         planner = self._engine.committer.planner
         now = self._engine.now()
-        services = {alert.service for alert in alerts} | {part.service for part in sent.incident.affected}
+        services = {alert.service for alert in alerts} | {each.service for each in sent.incident.affected}
         incident = planner.refresh(planner.tracked[sent.incident.id].incident)
         context = MessageContext(config.console_url, config.inventory)
         return describe_incident(narrowed(incident, services, now), context, now)

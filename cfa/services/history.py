@@ -164,20 +164,20 @@ def sum_by_location(cells: Iterable[Point]) -> list[LocationCounts]:
 def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -> list[IncidentSpan]:
     """Return the outages of a service that overlap the steps, oldest first. A reopened incident has several.
 
-    An incident that groups several services has a *part* for each, with that service's own times. If the service was
+    An incident that groups several services has an entry for each, with that service's own times. If the service was
     never down for long enough to page (``was_due`` is false), its outages get the lowest severity, ``watch``.
     """
     spans = []
     for incident in incidents:
-        part = next((part for part in incident.affected if part.service == service), None)
-        severity = incident.severity if part is None or part.was_due else "watch"
+        affected = next((affected for affected in incident.affected if affected.service == service), None)
+        severity = incident.severity if affected is None or affected.was_due else "watch"
         for start, end in incident.outages(service):
             overlaps = start < starts.stop and (end is None or end >= starts.start)
             if not overlaps:
                 continue
             span = IncidentSpan(id=incident.id, severity=severity, start=start, end=end)
             # An outage without an end may be over already: the incident stays open until the recovery has lasted.
-            if end is None and part and part.recovered_at:
-                span = replace(span, recovered_at=part.recovered_at)
+            if end is None and affected and affected.recovered_at:
+                span = replace(span, recovered_at=affected.recovered_at)
             spans.append(span)
     return sorted(spans, key=lambda span: span.start)

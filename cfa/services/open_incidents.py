@@ -26,17 +26,17 @@ class OpenIncident(NamedTuple):
 def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[str, Job]) -> list[OpenIncident]:
     """Return the service's open incidents, beginning with those in which it fails.
 
-    An incident about checks has a *part* for each service. One that stays open only for other services is left out.
+    An incident about checks has an entry for each service. One that stays open only for other services is left out.
     """
     found = []
     for incident in incidents:
         if incident.state != "open":
             continue
-        part = incident.part_of(service)
-        if part and part.state == "recovered":
+        affected = incident.affected_service(service)
+        if affected and affected.state == "recovered":
             continue
-        is_pending = part is not None and part.state == "pending"
-        back_at = part.recovered_at if part else recovered_at(incident, jobs)
+        is_pending = affected is not None and affected.state == "pending"
+        back_at = affected.recovered_at if affected else recovered_at(incident, jobs)
         fails = not is_pending and back_at is None and not is_note(incident)
         found.append(OpenIncident(incident, fails, back_at))
     return sorted(found, key=lambda each: not each.fails)
@@ -48,14 +48,14 @@ def is_note(incident: Incident) -> bool:
         return True
     if incident.source is not Source.CHECKS:
         return False
-    for part in incident.affected:
-        if part.traffic and not part.traffic.lone_client:
+    for affected in incident.affected:
+        if affected.traffic and not affected.traffic.lone_client:
             return False
-        if part.traffic and not part.checks:
+        if affected.traffic and not affected.checks:
             continue
-        is_of_one_location = "observer_zone" in part.scope
+        is_of_one_location = "observer_zone" in affected.scope
         # A ticket for occasional failures has no downtime if too few locations see them.
-        is_below_quorum = incident.severity == "ticket" and part.downtime_seconds == 0
+        is_below_quorum = incident.severity == "ticket" and affected.downtime_seconds == 0
         if not is_of_one_location and not is_below_quorum:
             return False
     return True
@@ -69,12 +69,12 @@ def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:
         job = jobs.get(incident.scope.get("service", ""))
         return _job_recovered_at(job) if job else None
     times = []
-    for part in incident.affected:
-        if part.state == "recovered":
+    for affected in incident.affected:
+        if affected.state == "recovered":
             continue
-        if part.recovered_at is None:
+        if affected.recovered_at is None:
             return None
-        times.append(part.recovered_at)
+        times.append(affected.recovered_at)
     return max(times, default=None)
 
 

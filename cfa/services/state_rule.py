@@ -134,14 +134,14 @@ def _worst_failure(facts: ServiceFacts) -> Incident | None:
 
 def _failing_since(facts: ServiceFacts, incident: Incident) -> float:
     # A flapping service's incident dates from an earlier outage, after which the service has worked.
-    part = incident.part_of(facts.service)
-    if part and part.returns:
-        return latest_start(part, incident)
+    affected = incident.affected_service(facts.service)
+    if affected and affected.returns:
+        return latest_start(affected, incident)
     # A shared incident dates from whichever of its services failed first, so the service's own time is preferred.
     if _is_shared(incident) and facts.checks and facts.checks.since:
         return facts.checks.since
-    if _is_shared(incident) and part and part.traffic:
-        return part.traffic.since
+    if _is_shared(incident) and affected and affected.traffic:
+        return affected.traffic.since
     return incident.first_failure_at
 
 
@@ -163,8 +163,8 @@ def _healthy_since(facts: ServiceFacts) -> float | None:
 
 def _ended_at(service: str, incident: Incident) -> float | None:
     """Return when a service's own failure ended. Its incident closes later, and only with its last service."""
-    part = incident.part_of(service)
-    return part.until if part and part.until else incident.closed_at
+    affected = incident.affected_service(service)
+    return affected.until if affected and affected.until else incident.closed_at
 
 
 def recovered_in_open_incident_at(facts: ServiceFacts) -> float | None:

@@ -131,8 +131,8 @@ class ServiceStates:
         if facts.checks and facts.checks.has_recent_result and facts.do_canaries_report:
             return False
         failing = [each.incident for each in facts.open_incidents if each.fails]
-        parts = [incident.part_of(facts.service) for incident in failing]
-        if any(part and part.traffic for part in parts):
+        affected_services = [incident.affected_service(facts.service) for incident in failing]
+        if any(affected and affected.traffic for affected in affected_services):
             return False  # its state rests on real requests
         return any(map(_is_about_checks, failing))
 

@@ -55,15 +55,19 @@ def _total_outages(incident: Incident, last_at: float) -> Iterator[RecordedOutag
     episode, reason = incident.episodes[0], incident.timeline[0].reason if incident.timeline else incident.reason
     if reason not in ("down", BLIP, LEARNED_LATE) or episode.closed_reason == CENTRE_CUT_OFF:
         return
-    for part in episode.affected:
-        if part.since is not None and part.scope.keys() <= {"service", "endpoint"}:
-            start, end = part.earlier[0] if part.earlier else (part.since, part.until or episode.closed_at or inf)
+    for affected in episode.affected:
+        if affected.since is not None and affected.scope.keys() <= {"service", "endpoint"}:
+            start, end = (
+                affected.earlier[0]
+                if affected.earlier
+                else (affected.since, affected.until or episode.closed_at or inf)
+            )
             yield RecordedOutage(
-                id=f"{incident.id} {part.service}",
-                service=part.service,
+                id=f"{incident.id} {affected.service}",
+                service=affected.service,
                 started_at=start,
                 stretches=(Stretch(round(start), round(last_at if end == inf else end)),),
                 incident=incident.id,
-                summary=part.summary,
+                summary=affected.summary,
                 is_blip=reason == BLIP,
             )

@@ -52,7 +52,7 @@ def union(spans: Iterable[Span]) -> list[Span]:
 
 
 def clip(spans: Sequence[Span], start: float, end: float) -> list[Span]:
-    """Return the parts of the spans between ``start`` and ``end``."""
+    """Return the pieces of the spans between ``start`` and ``end``."""
     inside = list(spans[bisect_right(spans, start, key=_END) : bisect_left(spans, end, key=_START)])
     if not inside or end <= start:
         return []
@@ -63,7 +63,7 @@ def clip(spans: Sequence[Span], start: float, end: float) -> list[Span]:
 
 def intersect(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
     """Return the times that are in both."""
-    return [part for start, end in spans for part in clip(others, start, end)]
+    return [piece for start, end in spans for piece in clip(others, start, end)]
 
 
 def subtract(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
@@ -88,7 +88,7 @@ def seconds_between(stretches: Sequence[Stretch], start: float, end: float) -> f
 
 
 def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
-    """Cut overlapping stretches, in any order, so that each moment counts once; yield each part with its source's index.
+    """Cut overlapping stretches, in any order, to count each moment once; yield each piece and its source's index.
 
     The highest share counts, and among equals the stretch that began first.
     """

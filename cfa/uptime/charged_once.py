@@ -61,7 +61,7 @@ def charged_once(measurements: Sequence[Measurement]) -> list[Sequence[Stretch]]
 
 def _worst(measurements: Iterable[Measurement]) -> list[Stretch]:
     stretches = [stretch for each in measurements for stretch in each.stretches if stretch.share]
-    return [part for _, part in worst_of(stretches)]
+    return [piece for _, piece in worst_of(stretches)]
 
 
 def _surely_down(checks: Measurement) -> list[Span]:

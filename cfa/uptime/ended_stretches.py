@@ -18,13 +18,13 @@ class EndedStretches(msgspec.Struct):
         self.ended.append(stretch)
         if len(self.ended) > MAX_STRETCHES:
             # ``worst_of`` removes overlaps: where stretches overlap, it keeps the one with the highest share.
-            self.ended = _condensed([part for _, part in worst_of(self.ended)])
+            self.ended = _condensed([piece for _, piece in worst_of(self.ended)])
 
 
 def _condensed(stretches: list[Stretch], max_seconds: float = 10.0) -> list[Stretch]:
     """Join neighbouring stretches until at most half of ``MAX_STRETCHES`` are left.
 
-    A joined stretch includes the healthy time between its parts, and gets a lower share so that the downtime stays the
+    A joined stretch includes the healthy time between its pieces, and gets a lower share so that the downtime stays the
     same. It is at most ``max_seconds`` long, a limit that is doubled until few enough stretches are left.
     """
     joined = stretches[:1]

@@ -47,15 +47,15 @@ class PlannedWork(msgspec.Struct, frozen=True):
 def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
     """Return the maintenance windows that were added with ``--exclude`` and apply to this region."""
     works = []
-    parts = [part for window in windows for part in window.parts()]
-    for part in parts:
-        mute = part.mute
+    pieces = [piece for window in windows for piece in window.pieces()]
+    for piece in pieces:
+        mute = piece.mute
         # A window of an older release has only its exclusion to show that it was added with --exclude.
         is_excluded = mute.exclude or mute.exclusion is not None
         scope = dict(mute.scope)
         region_pattern = scope.pop("region", "*")
         if is_excluded and fnmatchcase(region, region_pattern):
-            works.append(PlannedWork(part.start, part.end, scope, mute.exclusion, mute.needs))
+            works.append(PlannedWork(piece.start, piece.end, scope, mute.exclusion, mute.needs))
     return works
 
 

@@ -109,8 +109,8 @@ class UptimeRecorder:
             covered = union(each.span for each in recorded if each.share >= stretch.share)
             missing = tuple(Stretch(start, end, stretch.share) for start, end in subtract([stretch.span], covered))
             if missing:
-                part_id = f"{late.id} {missing[0].start}"
-                self.record_outage(msgspec.structs.replace(late, id=part_id, stretches=missing, incident=incident))
+                piece_id = f"{late.id} {missing[0].start}"
+                self.record_outage(msgspec.structs.replace(late, id=piece_id, stretches=missing, incident=incident))
 
     def measurements_of(self, service: str, incident: str, since: float) -> list[Measurement]:
         """Return a service's downtime in an incident, without the outages that ended before ``since``."""

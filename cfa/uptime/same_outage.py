@@ -46,7 +46,7 @@ class SameOutage:
 
 def _weight(record: RecordedOutage) -> float:
     """Return a record's downtime. That of checks counts double, because only they say how the service failed."""
-    seconds = sum(part.seconds for part in record.stretches)
+    seconds = sum(piece.seconds for piece in record.stretches)
     return 2 * seconds if record.source == "checks" else seconds
 
 

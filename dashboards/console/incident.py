@@ -72,8 +72,8 @@ def was_muted(incident: Incident) -> bool:
 
 def _seen_by(incident: Incident) -> list[str]:
     """Return the sources that see an incident in which real requests fail; none for any other incident."""
-    of_traffic = {source.name for part in incident.affected if part.traffic for source in part.traffic.sources}
-    if of_traffic and any(part.checks for part in incident.affected):
+    of_traffic = {source.name for each in incident.affected if each.traffic for source in each.traffic.sources}
+    if of_traffic and any(each.checks for each in incident.affected):
         return ["checks", *sorted(of_traffic)]
     return sorted(of_traffic)
 
@@ -98,15 +98,21 @@ def failure_ratio(incident: Incident) -> str:
 
 def narrowed(incident: Incident, services: str) -> Incident | None:
     """Return the incident with only the ``services`` of a link, such as ``blog,shop``; None if it has none of them."""
-    parts = [part for part in incident.affected if f",{part.service}," in f",{services},"]  # a name may have commas
-    names = [part.service for part in parts]
+    affected_services = [
+        each for each in incident.affected if f",{each.service}," in f",{services},"
+    ]  # a name may have commas
+    names = [each.service for each in affected_services]
     scope = incident.scope | {"service": ",".join(names)}
-    return replace(incident, affected=tuple(parts), services=tuple(names), scope=scope) if parts else None
+    return (
+        replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
+        if affected_services
+        else None
+    )
 
 
 def unacknowledged(incident: Incident) -> list[str]:
     """Return the failing services that nobody has acknowledged."""
-    return [part.service for part in incident.affected if part.state == "failing" and not part.acknowledged_by]
+    return [each.service for each in incident.affected if each.state == "failing" and not each.acknowledged_by]
 
 
 def silence_scope(incident: Incident) -> dict[str, str]:
@@ -143,8 +149,8 @@ def _silenced_services(incident: Incident) -> list[str]:
     """Return the services that have not recovered; none if the incident is about a location, a part or a database."""
     if incident.scope.keys() & {"observer_zone", "table"}:
         return []
-    parts = [part for part in incident.affected if part.state != "recovered"] or incident.affected
-    return sorted(part.service for part in parts)
+    affected_services = [each for each in incident.affected if each.state != "recovered"] or incident.affected
+    return sorted(each.service for each in affected_services)
 
 
 def _chips(incident: Incident, zone: str) -> tuple[str, ...]:
@@ -152,7 +158,7 @@ def _chips(incident: Incident, zone: str) -> tuple[str, ...]:
     chips = []
     if incident.state == "open" and incident.acknowledged_by:
         chips.append(f"acknowledged by {incident.acknowledged_by}, {wording.clock(incident.acknowledged_at, zone)}")
-    elif incident.state == "open" and (taken := [part.service for part in incident.affected if part.acknowledged_by]):
+    elif incident.state == "open" and (taken := [each.service for each in incident.affected if each.acknowledged_by]):
         chips.append(f"acknowledged for {wording.listing(taken)} only")
     elif incident.state == "open" and incident.paged_at is not None:
         chips.append("not acknowledged")

@@ -154,7 +154,7 @@ def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list
     """Return the downtime of the service that was down longest, and its part of the budget; nothing without one."""
     if not (seconds := incident.downtime):
         return []
-    name = next(part.service for part in incident.affected if part.downtime_seconds == seconds)
+    name = next(each.service for each in incident.affected if each.downtime_seconds == seconds)
     service = services.get(name) or Service(name=name)
     whose = f"of {service.label}{', the longest' if len(incident.affected) > 1 else ''}"
     whose += ", since it reopened" if incident.earlier else ""
@@ -238,27 +238,27 @@ def result_of(example: FailureExample) -> str:
 
 
 def _own_service(incident: Incident, service: Service, now: float) -> Related:
-    """Describe a service's part in the incident. If there are several, each has its own duration and downtime."""
-    part = next((part for part in incident.affected if part.service == service.name), None)
-    if part is None or len(incident.affected) == 1 or "observer_zone" in incident.scope:
+    """Describe a service in the incident. If there are several, each has its own duration and downtime."""
+    affected = next((affected for affected in incident.affected if affected.service == service.name), None)
+    if affected is None or len(incident.affected) == 1 or "observer_zone" in incident.scope:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
-    is_over = part.state == "recovered" or (part.recovered_at and service.state == "ok")
-    mood = "healthy" if is_over else "failing" if (part.state, incident.severity) == ("failing", "page") else "warn"
-    return Related(service.name, service.label, mood, " · ".join(_part_details(incident, part, now)))
+    is_over = affected.state == "recovered" or (affected.recovered_at and service.state == "ok")
+    mood = "healthy" if is_over else "failing" if (affected.state, incident.severity) == ("failing", "page") else "warn"
+    return Related(service.name, service.label, mood, " · ".join(_affected_details(incident, affected, now)))
 
 
-def _part_details(incident: Incident, part: AffectedService, now: float) -> list[str]:
-    details = [part.summary] if part.summary else []
-    if part.only_traffic:
-        details.append(f"seen by {wording.listing(part.traffic_sources)}")
-    if part.recovered_at and part.state != "recovered":
-        details.append(wording.recovered(part.recovered_at, now))
-    elif part.since is not None:
-        length = wording.duration((part.until or incident.ended_at or now) - part.since)
-        details.append(f"back after {length}" if part.state == "recovered" else f"for {length}")
-    details += [wording.downtime(part.downtime_seconds)] if part.downtime_seconds else []
-    return details + ([f"acknowledged by {part.acknowledged_by}"] if part.acknowledged_by else [])
+def _affected_details(incident: Incident, affected: AffectedService, now: float) -> list[str]:
+    details = [affected.summary] if affected.summary else []
+    if affected.only_traffic:
+        details.append(f"seen by {wording.listing(affected.traffic_sources)}")
+    if affected.recovered_at and affected.state != "recovered":
+        details.append(wording.recovered(affected.recovered_at, now))
+    elif affected.since is not None:
+        length = wording.duration((affected.until or incident.ended_at or now) - affected.since)
+        details.append(f"back after {length}" if affected.state == "recovered" else f"for {length}")
+    details += [wording.downtime(affected.downtime_seconds)] if affected.downtime_seconds else []
+    return details + ([f"acknowledged by {affected.acknowledged_by}"] if affected.acknowledged_by else [])
 
 
 def _dependencies(own: Sequence[Service], services: Mapping[str, Service]) -> list[Related]:
@@ -307,10 +307,10 @@ def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
 
 def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
     """Yield what the servers and clients of each service have counted."""
-    for part in incident.affected[:SERVICES_MAX]:
-        if (traffic := part.traffic) is None:
+    for affected in incident.affected[:SERVICES_MAX]:
+        if (traffic := affected.traffic) is None:
             continue
-        whose = f" ({part.service})" if len(incident.affected) > 1 else ""
+        whose = f" ({affected.service})" if len(incident.affected) > 1 else ""
         yield f"Seen by{whose}", _shares(traffic.sources)
         yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
         yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)

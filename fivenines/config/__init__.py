@@ -37,7 +37,7 @@ from fivenines.config.misfits import misfit_settings, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems
-from fivenines.config.shares import PartCache, Shares
+from fivenines.config.shares import EntryCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.source import Source
 from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
@@ -136,7 +136,7 @@ class Config(Watched):
     """It is derived when the file is loaded, and written only in ``resolved.json``."""
 
     _origin: Origin = PrivateAttr(Origin())
-    _parts: PartCache = PrivateAttr(default_factory=PartCache)
+    _share_entries: EntryCache = PrivateAttr(default_factory=EntryCache)
 
     @property
     def origin(self) -> Origin:
@@ -172,7 +172,7 @@ class Config(Watched):
 
     def shares(self, inventory: Inventory) -> Shares:
         """Return the locations' shares of the checks."""
-        return Shares(self.canary, inventory, self.unfilled, self.state_dir, self._parts)
+        return Shares(self.canary, inventory, self.unfilled, self.state_dir, self._share_entries)
 
     def with_joined_locations(self, names: Iterable[str]) -> Self:
         """Return a copy with these joined locations in place of the present ones, and with its inventory rebuilt."""

@@ -20,8 +20,8 @@ from fivenines_core.model.inventory import Inventory
 Target = Check | EndpointConfig
 
 
-class TargetPart:
-    """The :class:`~canary.config.share.Part` of one check or endpoint, as JSON values."""
+class TargetEntry:
+    """The :class:`~canary.config.share.ShareEntry` of one check or endpoint, as JSON values."""
 
     def __init__(self, target: Target, unfilled: dict[str, Any] | None) -> None:
         self.target, self.unfilled = target, unfilled
@@ -39,47 +39,47 @@ class TargetPart:
 
     @property
     def sent(self) -> dict[str, Any]:
-        """The part as a joined location gets it."""
+        """The entry as a joined location gets it."""
         return {"withheld": ".".join(self.secret)} if self.secret else self.whole
 
 
 @dataclass(frozen=True)
-class PartCache:
-    """The parts of one loaded file, which all copies of its configuration share. It does not count in comparisons."""
+class EntryCache:
+    """The entries of one loaded file, which all copies of its configuration share. It does not count in comparisons."""
 
-    _by_name: dict[str, TargetPart] = field(default_factory=dict, compare=False, repr=False)
+    _by_name: dict[str, TargetEntry] = field(default_factory=dict, compare=False, repr=False)
 
-    def part(self, target: Target, unfilled: Unfilled) -> TargetPart:
-        """Return the target's part, which is built only once."""
-        part, written = self._by_name.get(target.name), unfilled.targets.get(target.name)
-        if part is None or part.target is not target or part.unfilled is not written:
-            part = self._by_name[target.name] = TargetPart(target, written)
-        return part
+    def entry(self, target: Target, unfilled: Unfilled) -> TargetEntry:
+        """Return the target's entry, which is built only once."""
+        entry, written = self._by_name.get(target.name), unfilled.targets.get(target.name)
+        if entry is None or entry.target is not target or entry.unfilled is not written:
+            entry = self._by_name[target.name] = TargetEntry(target, written)
+        return entry
 
 
 class Shares:
     """The shares of one configuration. ``inventory`` needs no digests."""
 
     def __init__(
-        self, canary: CanaryConfig, inventory: Inventory, unfilled: Unfilled, state_dir: Path, cache: PartCache
+        self, canary: CanaryConfig, inventory: Inventory, unfilled: Unfilled, state_dir: Path, cache: EntryCache
     ) -> None:
         self._own_zones = canary.zones
         self._inventory = inventory
-        self._checks = [cache.part(check, unfilled) for check in canary.checks]
-        self._endpoints = [cache.part(endpoint, unfilled) for endpoint in canary.endpoints]
+        self._checks = [cache.entry(check, unfilled) for check in canary.checks]
+        self._endpoints = [cache.entry(endpoint, unfilled) for endpoint in canary.endpoints]
         self._groups = {name: _group(canary, name, unfilled.groups.get(name, {}), state_dir) for name in SETTING_GROUPS}
         self._zone_of = {hop.address: hop.zone for hop in canary.path_hops if hop.router == hop.address}
 
     def share(self, location: str, *, withhold: bool = True) -> Share:
         """Return the share of a location. With ``withhold``, it has no credential that is written in the file."""
-        checks = [part for part in self._checks if part.target.runs_at(location)]
-        endpoints = [part for part in self._endpoints if part.target.runs_at(location)]
+        checks = [entry for entry in self._checks if entry.target.runs_at(location)]
+        endpoints = [entry for entry in self._endpoints if entry.target.runs_at(location)]
         is_used = {"general": checks or endpoints, "dynamodb": endpoints}
         return Share(
             groups={name: group for name, group in self._groups.items() if group and is_used[name]},
-            checks={part.target.name: part.sent if withhold else part.whole for part in checks},
-            endpoints={part.target.name: part.sent if withhold else part.whole for part in endpoints},
-            services=self._timings(part.target.service or part.target.name for part in checks),
+            checks={entry.target.name: entry.sent if withhold else entry.whole for entry in checks},
+            endpoints={entry.target.name: entry.sent if withhold else entry.whole for entry in endpoints},
+            services=self._timings(entry.target.service or entry.target.name for entry in checks),
             zones=self._zones([*checks, *endpoints]),
             is_private=self._inventory.is_private,
         )
@@ -91,8 +91,8 @@ class Shares:
 
     def withheld(self, joined: Collection[str]) -> dict[str, tuple[str, ...]]:
         """Return the keys of the credential in each check that is withheld from one of the ``joined`` locations."""
-        sent = (part for part in self._checks if any(map(part.target.runs_at, joined)))
-        return {part.target.name: part.secret for part in sent if part.secret}
+        sent = (entry for entry in self._checks if any(map(entry.target.runs_at, joined)))
+        return {entry.target.name: entry.secret for entry in sent if entry.secret}
 
     def _timings(self, names: Iterable[str]) -> dict[str, ServiceTiming]:
         services = {name: self._inventory.services[name] for name in names}
@@ -106,17 +106,17 @@ class Shares:
             for name, service in services.items()
         }
 
-    def _zones(self, parts: list[TargetPart]) -> dict[str, str]:
+    def _zones(self, entries: list[TargetEntry]) -> dict[str, str]:
         """Return the zones of the addresses that these targets list. An address without a port matches all ports."""
         if not self._zone_of:
             return {}
-        listed = (address for part in parts for address in part.whole["settings"].get("addresses", ()))
+        listed = (address for entry in entries for address in entry.whole["settings"].get("addresses", ()))
         candidates = (name for address in listed for name in (address, host_and_port(address, 0)[0]))
         return {address: self._zone_of[address] for address in candidates if address in self._zone_of}
 
 
 def _group(canary: CanaryConfig, name: str, unfilled: dict[str, Any], state_dir: Path) -> dict[str, Any]:
-    """Return the part of a group of settings, without the files that ``up`` made for the bundled store."""
+    """Return the entry of a group of settings, without the files that ``up`` made for the bundled store."""
     keys = set(SETTING_GROUPS[name]) - set(unfilled["written"]["values"] if unfilled else ())
     generated = (state_dir / "secrets", state_dir / "certificates")
     keys -= {key for key in keys if isinstance(path := getattr(canary, key), Path) and path.parent in generated}

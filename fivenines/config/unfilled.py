@@ -13,7 +13,7 @@ import msgspec
 from pydantic import BaseModel, ConfigDict
 
 from canary.config import CanaryConfig
-from canary.config.share import SETTING_GROUPS, Part, Written
+from canary.config.share import SETTING_GROUPS, ShareEntry, Written
 from fivenines.config.check_locations import check_locations, child, endpoint_locations, node_at
 from fivenines.config.defaults import SHARED_OPTIONS
 from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
@@ -31,7 +31,7 @@ _SHARED_KEYS = {
 
 
 class Unfilled(BaseModel):
-    """A :class:`~canary.config.share.Part` for each such check or endpoint, by name, and for each such group."""
+    """A :class:`~canary.config.share.ShareEntry` for each such check or endpoint, by name, and for each such group."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -40,7 +40,9 @@ class Unfilled(BaseModel):
 
     def renamed(self, names: Mapping[str, str]) -> Self:
         """Return a copy in which checks have the new ``names``."""
-        return self.model_copy(update={"targets": {names.get(name, name): part for name, part in self.targets.items()}})
+        return self.model_copy(
+            update={"targets": {names.get(name, name): entry for name, entry in self.targets.items()}}
+        )
 
 
 def find_unfilled(tree: Node, canary: CanaryConfig) -> Unfilled:
@@ -48,33 +50,35 @@ def find_unfilled(tree: Node, canary: CanaryConfig) -> Unfilled:
     if not _depends_on_machine(tree):
         return Unfilled()
     targets = {
-        check.name: _check_part(tree, location)
+        check.name: _check_entry(tree, location)
         for check, location in zip(canary.checks, check_locations(tree), strict=False)
     } | {
-        endpoint.name: _endpoint_part(tree, location)
+        endpoint.name: _endpoint_entry(tree, location)
         for endpoint, location in zip(canary.endpoints, endpoint_locations(tree), strict=False)
     }
     section = _entries(child(tree, "canary"))
     groups = {
-        group: _part({key: section[key] for key in keys if key in section and _depends_on_machine(section[key])}, {})
+        group: _share_entry(
+            {key: section[key] for key in keys if key in section and _depends_on_machine(section[key])}, {}
+        )
         for group, keys in SETTING_GROUPS.items()
     }
     return Unfilled(
-        targets={name: part for name, part in targets.items() if part},
-        groups={name: part for name, part in groups.items() if part},
+        targets={name: entry for name, entry in targets.items() if entry},
+        groups={name: entry for name, entry in groups.items() if entry},
     )
 
 
-def _check_part(tree: Node, location: KeyPath) -> dict[str, Any]:
+def _check_entry(tree: Node, location: KeyPath) -> dict[str, Any]:
     node = node_at(tree, location)
     own = {"url": node} if node and isinstance(node.value, str) else _entries(node)
     if location[0] != "services":
-        return _part(own, {})
+        return _share_entry(own, {})
     if len(location) == 2:  # the service is itself the check
         own = {key: own[key] for key in own_check_keys(own)}
     offered = _offered(_entries(node_at(tree, location[:2])), _entries(child(tree, "defaults")))
     overridden = own.keys() & set(SHARED_OPTIONS) | ({"proxy_password_file"} if "proxy" in own else set())
-    return _part(own, {key: value for key, value in offered.items() if key not in overridden})
+    return _share_entry(own, {key: value for key, value in offered.items() if key not in overridden})
 
 
 def _offered(service: dict[str, Node], defaults: dict[str, Node]) -> dict[str, Node]:
@@ -91,23 +95,23 @@ def _offered(service: dict[str, Node], defaults: dict[str, Node]) -> dict[str, N
     return offered
 
 
-def _endpoint_part(tree: Node, location: KeyPath) -> dict[str, Any]:
+def _endpoint_entry(tree: Node, location: KeyPath) -> dict[str, Any]:
     entries = _entries(node_at(tree, location))
     if location[0] != "services":
-        return _part(entries, {})
+        return _share_entry(entries, {})
     own = {key: entries[key] for key in ("dynamodb", *ENDPOINT_KEYS) if key in entries}
     if "replicas" in own:
         own["replicas"] = replace(own["replicas"], value=own["replicas"].as_list())
-    return _part(own, {key: entries[key] for key in ("zones",) if key in entries})
+    return _share_entry(own, {key: entries[key] for key in ("zones",) if key in entries})
 
 
-def _part(own: dict[str, Node], inherited: dict[str, Node]) -> dict[str, Any]:
-    """Return the part as JSON values, or nothing if it is the same on every machine."""
+def _share_entry(own: dict[str, Node], inherited: dict[str, Node]) -> dict[str, Any]:
+    """Return the entry as JSON values, or nothing if it is the same on every machine."""
     own = {key: node for key, node in own.items() if key not in _DECIDED_BY_CENTRE}
     if not any(map(_depends_on_machine, (*own.values(), *inherited.values()))):
         return {}
-    part = Part(written=Written.of(own), inherited=Written.of(inherited) if inherited else None)
-    return msgspec.json.decode(msgspec.json.encode(part), type=dict[str, Any])
+    entry = ShareEntry(written=Written.of(own), inherited=Written.of(inherited) if inherited else None)
+    return msgspec.json.decode(msgspec.json.encode(entry), type=dict[str, Any])
 
 
 def _depends_on_machine(node: Node) -> bool:

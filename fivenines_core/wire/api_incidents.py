@@ -49,13 +49,13 @@ class Incident(IncidentRecord):
     @property
     def works_since(self) -> float | None:
         """The time of a recovery that has yet to last. Only searches have ``recovered_at``; else the parts tell."""
-        times = [part.recovered_at or 0.0 for part in self.affected if part.state != "recovered"]
+        times = [each.recovered_at or 0.0 for each in self.affected if each.state != "recovered"]
         return self.recovered_at or (max(times) if self.state == "open" and times and all(times) else None)
 
     @property
     def downtime(self) -> float | None:
         """The longest downtime among its services, if it has one."""
-        return max((part.downtime_seconds or 0.0 for part in self.affected), default=None) or None
+        return max((each.downtime_seconds or 0.0 for each in self.affected), default=None) or None
 
     @property
     def failed_requests(self) -> list[FailureExample]:

@@ -137,17 +137,17 @@ def record_of(
     return record.with_outages(
         RecordedOutage(
             id=one.id,
-            service=part.service,
-            started_at=part.since,
-            stretches=(Stretch(part.since, part.until, one.evidence.failures / one.evidence.attempts),),
+            service=each.service,
+            started_at=each.since,
+            stretches=(Stretch(each.since, each.until, one.evidence.failures / one.evidence.attempts),),
             incident=one.id,
-            summary=part.summary,
-            scope=part.scope,
+            summary=each.summary,
+            scope=each.scope,
             is_blip=one.closed_reason == "blip",
         )
         for one in incidents
-        for part in one.affected
-        if part.since and part.until
+        for each in one.affected
+        if each.since and each.until
     )
 
 

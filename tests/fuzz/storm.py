@@ -76,7 +76,8 @@ async def collector(folder: Path) -> AsyncIterator[tuple[asyncio.subprocess.Proc
     }  # fmt: skip
     (folder / "fivenines.yaml").write_text(yaml.safe_dump({"collector": section}))
     process = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "fivenines.practice.demo.part", "collector", "--config", str(folder / "fivenines.yaml"),
+        sys.executable, "-m", "fivenines.practice.demo.component", "collector",
+        "--config", str(folder / "fivenines.yaml"),
         env={**os.environ, "FIVENINES_LOG": os.environ.get("FIVENINES_LOG", "CRITICAL")},
     )  # fmt: skip
     try:

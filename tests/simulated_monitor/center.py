@@ -100,7 +100,7 @@ class Engine:
             self._record(planned)
             for message in [sent for sent in self.messages if sent.incident == incident.id and not planned][-1:]:
                 # The message that has just named a pending service stands for its page.
-                due = {service_number(part.service) for part in incident.affected if part.state == "failing"}
+                due = {service_number(each.service) for each in incident.affected if each.state == "failing"}
                 message.states.update((name, "failing") for name in due if message.states.get(name) == "pending")
         if self._open:
             self._record(self._planner.plan_due(EPOCH + self._clock.now, EPOCH + self._clock.now))
@@ -109,7 +109,7 @@ class Engine:
         for sent in planned:
             incident = sent.incident
             services = tuple(sorted(map(service_number, incident.services)))
-            states = {service_number(part.service): str(part.state) for part in incident.affected}
+            states = {service_number(each.service): str(each.state) for each in incident.affected}
             self.messages.append(
                 Message(self._clock.now, KINDS[sent.notify], services, incident.id, sent.reason, states)
             )

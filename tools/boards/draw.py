@@ -68,7 +68,7 @@ def render(boards: Mapping[Path, Json], at: float) -> None:
 
 async def record(folder: Path) -> tuple[Json, float]:
     """*Services* after four services were watched for two minutes: one stumbles, and one fails."""
-    ports = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
+    ports = {component: {"port": free_port()} for component in ("collector", "cfa", "console")}
     targets = [ScrapeTarget(job=job, component=job, address=f"127.0.0.1:{at['port']}") for job, at in ports.items()]
     with site() as healthy, site() as orders, site() as search:
         urls = {

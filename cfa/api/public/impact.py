@@ -1,4 +1,4 @@
-"""Split a service's part in an incident into planned work and unplanned failure (pure)."""
+"""Split a service's entry in an incident into planned work and unplanned failure (pure)."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -70,8 +70,8 @@ def impact_of(
     ``followed`` are the times that windows on needed services explain.
     """
     service = timeline.service
-    part = next((part for part in incident.affected if part.service == service), None)
-    recovered_at = (part.recovered_at if part else recovered_at) or inf
+    affected = next((affected for affected in incident.affected if affected.service == service), None)
+    recovered_at = (affected.recovered_at if affected else recovered_at) or inf
     outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
     if not (outages and affects_customers(incident)) or incident.folded_into:
@@ -79,7 +79,7 @@ def impact_of(
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
-    is_outage = incident.severity == "page" and (part is None or part.was_due)
+    is_outage = incident.severity == "page" and (affected is None or affected.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
@@ -88,7 +88,7 @@ def impact_of(
         is_outage=is_outage,
         is_open=is_open,
         is_planned=is_planned,
-        is_of_traffic=bool(part and part.traffic),
+        is_of_traffic=bool(affected and affected.traffic),
         unplanned=unplanned,
     )
 
@@ -97,11 +97,11 @@ def planned_spans(
     incident: Incident, service: str, windows: Iterable[Window], expand_scope: ExpandScope, at: float
 ) -> list[Span]:
     """Return the times in which these windows, which overlap an incident, explain a service's failure in it."""
-    part = incident.part_of(service)
+    affected = incident.affected_service(service)
     planned = []
     for window in windows:
         whole_service = expand_scope({"service": service})
-        failing = expand_scope({"service": service, **part.scope} if part else incident.scope)
+        failing = expand_scope({"service": service, **affected.scope} if affected else incident.scope)
         if window.mute.applies_to(incident.severity, incident.operations, whole_service):
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):

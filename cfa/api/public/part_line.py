@@ -99,7 +99,7 @@ class PartLineBuilder:
             Failure(since, until, outage_seconds(self._timeline, since, min(until, at + 1)))
             for since, until in subtract(failed, self._planned_times(incident, outages[0].began_at))
         ]
-        affected = incident.part_of(self._service)
+        affected = incident.affected_service(self._service)
         return Impact(
             service=self._name,
             is_outage=incident.severity == "page" and (affected is None or affected.was_due),

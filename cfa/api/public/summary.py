@@ -117,7 +117,7 @@ def _has_update_for(incident: Incident, page: StatusPage, name: str) -> bool:
 
 
 def _has_open_alert(incident: Incident, service: str) -> bool:
-    affected = incident.part_of(service)
+    affected = incident.affected_service(service)
     return incident.state == "open" and (affected is None or affected.state != "recovered")
 
 

@@ -30,7 +30,7 @@ class PageWindows:
         self._names_by_mute: dict[tuple[int, int], list[str]] = {}
         self._followers: dict[tuple[int, float], set[str]] = defaultdict(set)
         """The services that failed because they need one under a window, by the window's number and start."""
-        self._pieces = [piece for window in situation.windows for piece in window.parts()]
+        self._pieces = [piece for window in situation.windows for piece in window.pieces()]
         """The windows, divided wherever their team's services have changed."""
         self.started: dict[str, list[Window]] = defaultdict(list)
         """The pieces that have started, for each name whose failures they may explain."""
@@ -116,7 +116,7 @@ class PageWindows:
     def _entry(self, window: Window) -> public.Maintenance | None:
         at = self._situation.at
         # A team's window names the present services while it lasts, and afterwards all that it has covered.
-        pieces = window.parts() if window.is_over(at) else window.parts()[-1:]
+        pieces = window.pieces() if window.is_over(at) else window.pieces()[-1:]
         names: list[str] = []
         for piece in pieces:
             names += self._announced_names(piece.mute)

@@ -74,7 +74,7 @@ def _about(notification: Notification, entries: list[PagerEntry]) -> Notificatio
     """Return the notification with the labels of these entries, and with only their services and the cause."""
     incident = notification.incident
     services = {entry.service for entry in entries}
-    is_failing = any(part.service in services and part.state != "recovered" for part in incident.affected)
+    is_failing = any(each.service in services and each.state != "recovered" for each in incident.affected)
     shown = services | {incident.cause} if incident.cause and is_failing else services
     # An entry has no labels if its page was planned while this name stood for another kind of destination.
     labels = entries[0].labels or notification.labels

@@ -164,8 +164,10 @@ class DowntimeMeter(EndedStretches):
     def stretches(self, at: float) -> tuple[Stretch, ...]:
         """Return the downtime up to ``at``, in order and without overlaps."""
         ongoing = [down.until(at) for down in self.down.values()]
-        without_overlaps = [part for _, part in worst_of([*self.ended, *ongoing])]
-        return tuple(Stretch(part.start, min(part.end, at), part.share) for part in without_overlaps if part.start < at)
+        without_overlaps = [piece for _, piece in worst_of([*self.ended, *ongoing])]
+        return tuple(
+            Stretch(piece.start, min(piece.end, at), piece.share) for piece in without_overlaps if piece.start < at
+        )
 
 
 def _changed_at(target: Target, timing: Timing) -> float:

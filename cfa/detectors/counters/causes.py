@@ -44,9 +44,9 @@ def _tables_of(incident: Incident) -> tuple[str | None, ...]:
     """Return the tables or services whose failures an incident can explain; None stands for any."""
     if incident.source is Source.CHECKS:
         return tuple(
-            part.service
-            for part in incident.affected
-            if part.was_due and (part.state != "recovered" or incident.state == "closed")
+            each.service
+            for each in incident.affected
+            if each.was_due and (each.state != "recovered" or incident.state == "closed")
         )
     return (incident.scope.get("table") or incident.scope.get("service"),)
 

@@ -10,7 +10,7 @@ on (:data:`cfa.detectors.counters.policy.SEGMENTS`). Each count is stored in onl
 
 When a slot becomes too old for its segment, its counts move into a slot of the next segment. For example, six
 ten-second slots move, one after another, into the same one-minute slot. That slot does not add them up as they arrive.
-It keeps each arrival unchanged in a list, as a *part*, and merges the parts into one when the last has arrived.
+It keeps each arrival unchanged in a list, as a *chunk*, and merges the chunks into one when the last has arrived.
 
 Each segment keeps a running sum of its slots. A *window* is the sum of the newest segments: the 30-minute window is the
 first segment plus the second. A ten-second update therefore only has to add one slot and move one.
@@ -30,16 +30,16 @@ from cfa.statistics.packing import unpack
 
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
-MAX_PARTS_PER_SLOT = 12
-"""The most parts that a slot may have before they are merged early. Counts that arrive late add extra parts."""
+MAX_CHUNKS_PER_SLOT = 12
+"""The most chunks that a slot may have before they are merged early. Counts that arrive late add extra chunks."""
 
 
 @dataclass(frozen=True, slots=True)
-class SlotPart:
+class SlotChunk:
     """Counts that were added to a slot in one step; they never change afterwards.
 
     ``columns`` holds three compressed arrays, for the good, bad and excluded requests. Each has one count per row, or
-    is None if all its counts are 0. ``number`` is the part's id.
+    is None if all its counts are 0. ``number`` is the chunk's id.
     """
 
     number: int
@@ -51,18 +51,18 @@ class SlotPart:
         return sum(column.nbytes for column in self.columns if column is not None)
 
 
-Slots = dict[int, list[SlotPart]]
+Slots = dict[int, list[SlotChunk]]
 
 
 class SegmentedWindows:
     """The rolling windows of all rows.
 
-    ``slots[segment]`` maps a slot number to the list of that slot's parts. A slot's number is its start time divided by
-    its width.
+    ``slots[segment]`` maps a slot number to the list of that slot's chunks. A slot's number is its start time divided
+    by its width.
 
     ``sums[kind][segment, row]`` is a segment's running sum, where the kind is good, bad or excluded.
 
-    ``parts_made`` counts the parts ever created, and supplies their ids.
+    ``chunks_made`` counts the chunks ever created, and supplies their ids.
     """
 
     def __init__(self) -> None:
@@ -70,7 +70,7 @@ class SegmentedWindows:
         self.now = 0
         self.slots: list[Slots] = [{} for _ in SEGMENTS]
         self.sums: list[Counts] = [np.zeros((len(SEGMENTS), self.capacity), np.int64) for _ in range(KINDS)]
-        self.parts_made = 0
+        self.chunks_made = 0
         self._scratch = np.zeros(self.capacity, np.int64)
         self._packed: dict[int, list[Any]] = {}
 
@@ -94,10 +94,10 @@ class SegmentedWindows:
         for i, segment in enumerate(SEGMENTS):
             oldest = self._oldest_slot(i)
             for slot in sorted(slot for slot in self.slots[i] if slot < oldest):
-                for part in self.slots[i].pop(slot):
-                    self._subtract_part(i, part)
+                for chunk in self.slots[i].pop(slot):
+                    self._subtract_chunk(i, chunk)
                     if i + 1 < len(SEGMENTS):
-                        self._add_part(i + 1, slot * segment.width // SEGMENTS[i + 1].width, part)
+                        self._add_chunk(i + 1, slot * segment.width // SEGMENTS[i + 1].width, chunk)
             self._merge_complete(i)
 
     def set_back(self, seconds: int) -> None:
@@ -120,38 +120,40 @@ class SegmentedWindows:
             if at // segment.width >= self._oldest_slot(i):
                 columns = tuple(None if values is None else pack(values) for values in counts)
                 if any(column is not None for column in columns):
-                    self.parts_made += 1
-                    self._add_part(i, at // segment.width, SlotPart(self.parts_made, columns))
+                    self.chunks_made += 1
+                    self._add_chunk(i, at // segment.width, SlotChunk(self.chunks_made, columns))
                 return
 
-    def _add_part(self, i: int, slot: int, part: SlotPart) -> None:
-        parts = self.slots[i].setdefault(slot, [])
-        parts.append(part)
-        for kind, column in enumerate(part.columns):
+    def _add_chunk(self, i: int, slot: int, chunk: SlotChunk) -> None:
+        chunks = self.slots[i].setdefault(slot, [])
+        chunks.append(chunk)
+        for kind, column in enumerate(chunk.columns):
             if column is not None:
                 column.add_to(self.sums[kind][i])
-        if len(parts) > MAX_PARTS_PER_SLOT:
-            self._merge(parts)
+        if len(chunks) > MAX_CHUNKS_PER_SLOT:
+            self._merge(chunks)
 
-    def _subtract_part(self, i: int, part: SlotPart) -> None:
-        for kind, column in enumerate(part.columns):
+    def _subtract_chunk(self, i: int, chunk: SlotChunk) -> None:
+        for kind, column in enumerate(chunk.columns):
             if column is not None:
                 column.subtract_from(self.sums[kind][i])
 
     def _merge_complete(self, i: int) -> None:
-        """Merge the parts of each slot in segment ``i`` that will receive nothing more from segment ``i - 1``."""
+        """Merge the chunks of each slot in segment ``i`` that will receive nothing more from segment ``i - 1``."""
         if not i:
             return
         before, width = SEGMENTS[i - 1].width, SEGMENTS[i].width
         begins = self._oldest_slot(i - 1) * before
-        for slot, parts in self.slots[i].items():
-            if len(parts) > 1 and (slot + 1) * width <= begins:
-                self._merge(parts)
+        for slot, chunks in self.slots[i].items():
+            if len(chunks) > 1 and (slot + 1) * width <= begins:
+                self._merge(chunks)
 
-    def _merge(self, parts: list[SlotPart]) -> None:
-        columns = tuple(merge_columns([part.columns[kind] for part in parts], self._scratch) for kind in range(KINDS))
-        self.parts_made += 1
-        parts[:] = [SlotPart(self.parts_made, columns)]
+    def _merge(self, chunks: list[SlotChunk]) -> None:
+        columns = tuple(
+            merge_columns([chunk.columns[kind] for chunk in chunks], self._scratch) for kind in range(KINDS)
+        )
+        self.chunks_made += 1
+        chunks[:] = [SlotChunk(self.chunks_made, columns)]
 
     def window(self, window: int, rows: Rows | slice) -> tuple[Counts, ...]:
         """Return the good, bad and excluded counts of ``rows`` in a window, given as an index into ``SEGMENTS``."""
@@ -165,46 +167,46 @@ class SegmentedWindows:
         for i in range(segments - 1, -1, -1):
             for slot in sorted(self.slots[i]):
                 sums = [0, 0]
-                for part in self.slots[i][slot]:
+                for chunk in self.slots[i][slot]:
                     for kind in (GOOD, BAD):
-                        column = part.columns[kind]
+                        column = chunk.columns[kind]
                         sums[kind] += 0 if column is None else column.sum_of(rows)
                 yield slot * SEGMENTS[i].width, sums[GOOD], sums[BAD]
 
-    def restore(self, now: int, slots: list[Slots], parts_made: int, rows: int) -> None:
+    def restore(self, now: int, slots: list[Slots], chunks_made: int, rows: int) -> None:
         """Restore saved slots and recompute their sums."""
         # A merged column is as long as the arrays were, which had room for more rows than there are.
-        all_parts = (part for segment_slots in slots for parts in segment_slots.values() for part in parts)
-        lengths = [len(column.narrow) for part in all_parts for column in part.columns if column is not None]
+        all_chunks = (chunk for segment_slots in slots for chunks in segment_slots.values() for chunk in chunks)
+        lengths = [len(column.narrow) for chunk in all_chunks for column in chunk.columns if column is not None]
         self.reserve(max([rows, *lengths]))
-        self.now, self.parts_made = now, parts_made
+        self.now, self.chunks_made = now, chunks_made
         for i, segment_slots in enumerate(slots):
-            for slot, parts in segment_slots.items():
-                for part in parts:
-                    self._add_part(i, slot, part)
+            for slot, chunks in segment_slots.items():
+                for chunk in chunks:
+                    self._add_chunk(i, slot, chunk)
 
     def state(self) -> dict[str, Any]:
-        """Return the state to store in a snapshot. Parts are immutable, so each is serialized only once."""
+        """Return the state to store in a snapshot. Chunks are immutable, so each is serialized only once."""
         before, self._packed = self._packed, {}
-        for part in (part for slots in self.slots for parts in slots.values() for part in parts):
-            self._packed[part.number] = before.get(part.number) or [
-                _serialize_column(column) for column in part.columns
+        for chunk in (chunk for slots in self.slots for chunks in slots.values() for chunk in chunks):
+            self._packed[chunk.number] = before.get(chunk.number) or [
+                _serialize_column(column) for column in chunk.columns
             ]
         slots = [
             [
-                [slot, [[part.number, self._packed[part.number]] for part in parts]]
-                for slot, parts in segment_slots.items()
+                [slot, [[chunk.number, self._packed[chunk.number]] for chunk in chunks]]
+                for slot, chunks in segment_slots.items()
             ]
             for segment_slots in self.slots
         ]
-        return {"now": self.now, "made": self.parts_made, "slots": slots}
+        return {"now": self.now, "made": self.chunks_made, "slots": slots}
 
     def load(self, state: dict[str, Any], rows: int) -> None:
         """Restore the state returned by :meth:`state`."""
         slots = [
             {
-                slot: [SlotPart(number, tuple(map(_deserialize_column, columns))) for number, columns in parts]
-                for slot, parts in segment_slots
+                slot: [SlotChunk(number, tuple(map(_deserialize_column, columns))) for number, columns in chunks]
+                for slot, chunks in segment_slots
             }
             for segment_slots in state["slots"]
         ]
@@ -212,8 +214,8 @@ class SegmentedWindows:
 
     @property
     def nbytes(self) -> int:
-        """The memory used by all parts, in bytes."""
-        return sum(part.nbytes for slots in self.slots for parts in slots.values() for part in parts)
+        """The memory used by all chunks, in bytes."""
+        return sum(chunk.nbytes for slots in self.slots for chunks in slots.values() for chunk in chunks)
 
 
 def _serialize_column(column: PackedColumn | None) -> list[Any] | None:

@@ -129,15 +129,15 @@ class _Join:
         inside = sorted(
             (n for n, one in enumerate(outages) if one.overlaps(*self._span)), key=lambda n: outages[n].began_at
         )
-        parts: dict[int, Sequence[DowntimeRow]] = dict.fromkeys(inside, rows)
+        pieces: dict[int, Sequence[DowntimeRow]] = dict.fromkeys(inside, rows)
         if rows and len(inside) > 1:
             start, end = self._span
             edges = (start, *(max(start, outages[number].began_at // 1) for number in inside[1:]), end)
             incident, timeline = self._incident_of(rows[0]), self._timeline(rows[0].service)
             for number, span in zip(inside, pairwise(edges), strict=True):
-                parts[number] = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
+                pieces[number] = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
         for number, outage in enumerate(outages):
-            own = parts.get(number, ())
+            own = pieces.get(number, ())
             yield replace(
                 outage,
                 downtime_seconds=sum((row.downtime_seconds for row in own), 0.0),

@@ -17,7 +17,7 @@ from fivenines_core.wire.incident import Episode, TimelineEntry
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outage:
-    """One service's part in one episode of an incident, with the duration and budget cost that its page stated.
+    """One service's entry in one episode of an incident, with the duration and budget cost that its page stated.
 
     * ``episode``: counts from 0; an incident that reopens has several.
     * ``ended_at``, ``duration_seconds``: None while it lasts.
@@ -176,17 +176,17 @@ class ReportedIncident:
             scope=self.scope,
         )
 
-    def _merge(self, parts: list[Outage]) -> Outage:
-        if len(parts) == 1:
-            return parts[0]
-        began, ended = min(part.began_at for part in parts), max(part.ended_at or inf for part in parts)
+    def _merge(self, pieces: list[Outage]) -> Outage:
+        if len(pieces) == 1:
+            return pieces[0]
+        began, ended = min(piece.began_at for piece in pieces), max(piece.ended_at or inf for piece in pieces)
         return replace(
-            max(parts, key=lambda part: part.paged_at is not None),
+            max(pieces, key=lambda piece: piece.paged_at is not None),
             service="",
             began_at=began,
             ended_at=None if ended == inf else ended,
             duration_seconds=None if ended == inf else ended - began,
-            budget_burned=None if ended == inf else max(part.budget_burned or 0.0 for part in parts) or None,
+            budget_burned=None if ended == inf else max(piece.budget_burned or 0.0 for piece in pieces) or None,
             scope=self.scope,
         )
 
@@ -197,7 +197,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
     for number, episode in enumerate(incident.episodes):
         own, spans = (
-            next((part for part in episode.affected if part.service == service), None),
+            next((each for each in episode.affected if each.service == service), None),
             outages_in(episode, service),
         )
         burned = episode.budget_burned if isinstance(episode, Episode) else evidence.budget_burned

@@ -82,9 +82,9 @@ def build_accounts(report: Report) -> list[Account]:
     accounts = []
     for line in report.uptime:
         own = [row for row in rows[line.service] if not _is_scattered(row)]
-        parts = [row.downtime_seconds for row in own]
-        parts.append(sum(row.downtime_seconds for row in rows[line.service] if _is_scattered(row)))
-        *seconds, scattered = _whole_seconds(parts, round(line.downtime_seconds or 0))
+        pieces = [row.downtime_seconds for row in own]
+        pieces.append(sum(row.downtime_seconds for row in rows[line.service] if _is_scattered(row)))
+        *seconds, scattered = _whole_seconds(pieces, round(line.downtime_seconds or 0))
         pairs = list(zip(own, seconds, strict=True))
         outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
         blips = [whole for row, whole in pairs if row.kind == "blip"]
@@ -108,10 +108,10 @@ def _is_scattered(row: Downtime) -> bool:
     return row.kind == "counted" and not row.incident and not row.updates
 
 
-def _whole_seconds(parts: Sequence[float], total: int) -> list[int]:
+def _whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
     """Round the parts so that they add up to ``total``: those with the largest fractions are rounded up."""
-    whole = [floor(part) for part in parts]
-    for index in sorted(range(len(parts)), key=lambda index: whole[index] - parts[index])[: total - sum(whole)]:
+    whole = [floor(piece) for piece in pieces]
+    for index in sorted(range(len(pieces)), key=lambda index: whole[index] - pieces[index])[: total - sum(whole)]:
         whole[index] += 1
     return whole
 

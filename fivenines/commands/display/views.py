@@ -233,7 +233,7 @@ def _describe_times(incident: Incident) -> str:
     """Say when an incident began, and for a closed one how long it lasted and what it cost a store."""
     began = format_timestamp(incident.started_at, incident.time_zone)
     if incident.state == "open":
-        ends = [part.recovered_at for part in incident.affected if part.state != "recovered"]
+        ends = [each.recovered_at for each in incident.affected if each.state != "recovered"]
         return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
     seconds, cost = incident.duration_seconds, incident.evidence.budget_burned
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"

@@ -131,7 +131,7 @@ def _failing_services(incident: Incident, team: str, instance: Instance) -> list
     if team not in instance.services_by_team:
         fail(f"No team {team!r}. Configured: {', '.join(instance.services_by_team) or 'none'}.")
     if incident.affected:
-        failing = [part.service for part in incident.affected if part.state == "failing"]
+        failing = [each.service for each in incident.affected if each.state == "failing"]
     else:
         failing = [incident.scope.get("service", "")]
     if not (own := [name for name in instance.services_by_team[team] if name in failing]):

@@ -15,7 +15,7 @@ from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.reload_socket import ReloadRequest, find_reload_sockets, send_reload_request
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save
-from fivenines.practice.demo.part import PARTS_FOLDER, RELOAD_REJECTED_FILE
+from fivenines.practice.demo.component import COMPONENTS_FOLDER, RELOAD_REJECTED_FILE
 from fivenines.practice.demo.real_services import has_real_service
 from fivenines.practice.demo.stack import READY_TIMEOUT_SECONDS, Progress, Stack, running_regions, with_default_hooks
 from fivenines.practice.demo.supervisor import READY_POLL_SECONDS, http_status
@@ -95,7 +95,7 @@ async def _update(stack: Stack, name: str) -> None:
     """Make a canary's process apply the saved configuration. One that does not respond is restarted instead."""
     child = stack.supervisor.children[name]
     if child.process is not None and await http_status(child.spec.ready_url) is not None:
-        for path in find_reload_sockets(stack.config.state_dir / PARTS_FOLDER, child.process.pid):
+        for path in find_reload_sockets(stack.config.state_dir / COMPONENTS_FOLDER, child.process.pid):
             with contextlib.suppress(OSError):
                 if outcome := await asyncio.to_thread(send_reload_request, path, ReloadRequest()):
                     if outcome.problems:

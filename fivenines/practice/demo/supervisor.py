@@ -77,7 +77,14 @@ class Supervisor:
         if self._stopping or child.running or child.holders:
             return
         # -P: a collector.py or canary.py in the current folder must not replace our package.
-        arguments = ["-P", "-m", "fivenines.practice.demo.part", child.spec.kind, "--config", str(self._config_file)]
+        arguments = [
+            "-P",
+            "-m",
+            "fivenines.practice.demo.component",
+            child.spec.kind,
+            "--config",
+            str(self._config_file),
+        ]
         arguments += ["--parent-pipe", str(self._pipe_read)]
         if child.spec.zone:
             arguments += ["--zone", child.spec.zone]

@@ -126,7 +126,7 @@ def test_the_outage_of_a_removed_service_ends_at_its_removal_although_the_centre
     story.second += 70
     story.run(6)
     (incident,) = {each.incident.id: each.incident for each in story.sent if "shop" in each.incident.services}.values()
-    assert [part.until - START for part in incident.affected] == [18]
+    assert [affected.until - START for affected in incident.affected] == [18]
 
 
 def test_a_locations_ticket_between_two_outages_leaves_the_second_a_return():

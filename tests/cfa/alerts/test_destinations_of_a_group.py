@@ -30,7 +30,7 @@ def test_one_teams_resolve_does_not_wait_for_anothers_service():
 def test_a_pending_service_that_is_silenced_does_not_page_its_team():
     story = Story({"blog": team("blog"), "shop": {"page_after": "2m", **team("shop")}})
     story.run(30, down("blog", "shop"))
-    assert [part.state for part in story.to()[0].incident.affected] == ["failing", "pending"]
+    assert [each.state for each in story.to()[0].incident.affected] == ["failing", "pending"]
     story.maintain("shop", 600)
     story.run(300, down("blog", "shop"), step=5)
     story.run(30)

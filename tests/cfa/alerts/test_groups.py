@@ -95,7 +95,7 @@ def test_a_service_that_recovers_while_another_stays_down_is_announced():
     story.run(70, down("blog", "shop"))
     story.run(15, down("shop"))
     assert story.messages() == [("trigger", 3), ("update", 80)]
-    assert {part.service: part.state for part in story.sent[1].incident.affected} == {
+    assert {each.service: each.state for each in story.sent[1].incident.affected} == {
         "shop": "failing",
         "blog": "recovered",
     }

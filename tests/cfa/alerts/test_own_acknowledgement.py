@@ -50,7 +50,10 @@ def test_the_other_team_is_not_acknowledged_even_after_a_restart():
     assert [reason for _, reason, _ in story.news("blog-webhook")] == ["down", "acknowledged"]
     assert [reason for _, reason, _ in story.news("shop-webhook")] == ["down", "reminder"]
     (incident,) = story.evaluator.incidents()
-    assert (incident.acknowledged_by, [part.acknowledged_by for part in incident.affected]) == (None, ["ada", None])
+    assert (incident.acknowledged_by, [affected.acknowledged_by for affected in incident.affected]) == (
+        None,
+        ["ada", None],
+    )
     assert [bool(next(_outages(incident, each)).acknowledged_at) for each in ("blog", "shop")] == [True, False]
 
 
@@ -131,5 +134,5 @@ async def test_the_api_and_the_command(tmp_path):
             assert f"acknowledged: blog in {name}" in await command("ack", name, "--service", "blog")
             assert "acknowledged for blog by ann" in await command("show", name)
             shown = json.loads(await command("show", name, "--json"))
-            assert [part["acknowledged_by"] for part in shown["affected"]] == ["ann", None, None]
+            assert [each["acknowledged_by"] for each in shown["affected"]] == ["ann", None, None]
             assert json.loads(await command("ack", name, "--json"))["acknowledged_by"] == "ann"

@@ -49,8 +49,8 @@ def decision_state(fleet: CounterSet) -> list[object]:
         rows = slice(0, block.rows)
         found += [sums[:, rows].tolist() for sums in block.rings.sums]
         found += [getattr(block.detector, name)[rows].tolist() for name in block.detector.ARRAYS]
-        found += [block.hot.tolist(), block.rings.parts_made]
-        found += [[sorted((slot, len(parts)) for slot, parts in slots.items()) for slots in block.rings.slots]]
+        found += [block.hot.tolist(), block.rings.chunks_made]
+        found += [[sorted((slot, len(chunks)) for slot, chunks in slots.items()) for slots in block.rings.slots]]
     return found
 
 

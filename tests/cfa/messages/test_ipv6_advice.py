@@ -22,7 +22,7 @@ def test_ip_is_named_only_if_it_would_help(failing, healthy, is_named):
     story = Story({"shop": {}})
     story.run(5, lambda _: True)
     page = story.sent[-1]
-    part = replace(page.incident.affected[0], address=failing, healthy_addresses=(healthy,))
-    page = replace(page, incident=replace(page.incident, affected=(part,)))
+    affected = replace(page.incident.affected[0], address=failing, healthy_addresses=(healthy,))
+    page = replace(page, incident=replace(page.incident, affected=(affected,)))
     message = compose(page, MessageContext(CONSOLE, story.config.cfa.inventory))
     assert ("set ip: 4" in message.text) == is_named

@@ -5,7 +5,7 @@ from tests.worlds.planted.fault import Fault
 FAULTS = {
     "a_second_return_has_its_own_start": Fault(
         "cfa.messages.description:latest_start",
-        "max(since, part.returns.since)",
+        "max(since, affected.returns.since)",
         "since",
     ),
     "unwatched_time_costs_nothing": Fault(

@@ -36,8 +36,8 @@ class People:
         incident = await self._open_incident(event.subject)
         if incident is None:
             return
-        listed = _first_names([*incident["services"], *(part["service"] for part in incident["affected"])])
-        others = _first_names(part["service"] for part in incident["affected"] if part["state"] != "failing")
+        listed = _first_names([*incident["services"], *(each["service"] for each in incident["affected"])])
+        others = _first_names(each["service"] for each in incident["affected"] if each["state"] != "failing")
         if event.kind == "silence_button":
             kind = "silence"
             is_accepted = await self._engine.press_silence(incident, event.seconds)

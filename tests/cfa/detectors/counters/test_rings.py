@@ -72,12 +72,12 @@ def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[
 
 
 def test_late_counts_of_one_slot_are_merged() -> None:
-    """The number of parts stays small, and the counts stay exact."""
+    """The number of chunks stays small, and the counts stay exact."""
     rings = SegmentedWindows()
     rings.advance(BEGIN)
     for _ in range(100):
         rings.add(BEGIN - 400, dense([(1, 0, 3)]))
-    assert sum(len(parts) for slots in rings.slots for parts in slots.values()) <= 13
+    assert sum(len(chunks) for slots in rings.slots for chunks in slots.values()) <= 13
     assert rings.window(1, np.arange(ROWS))[0].tolist() == [0, 300, 0, 0, 0]
     assert rings.window(0, np.arange(ROWS))[0].tolist() == [0] * ROWS
 

@@ -1,4 +1,4 @@
-"""Turn one part of an assignment into validated settings, with this machine's variables filled in (shell)."""
+"""Turn one entry of an assignment into validated settings, with this machine's variables filled in (shell)."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import Address
 from canary.config.names import endpoint_address
-from canary.config.share import Part, Written, withheld_message
+from canary.config.share import ShareEntry, Written, withheld_message
 from canary.joining.permissions import NotAllowed, Permissions
 from canary.kinds.kind import Kind
 from canary.kinds.registry import KINDS
@@ -51,8 +51,8 @@ def too_old(what: str) -> Unusable:
     return Unusable("canary_too_old", f"this canary's version does not know {what}; upgrade it to the centre's")
 
 
-class PartReader:
-    """Reads one part. ``zones`` then has the zone of each address that it took from its service."""
+class EntryReader:
+    """Reads one entry. ``zones`` then has the zone of each address that it took from its service."""
 
     def __init__(self, encoded: Any, environ: Mapping[str, str], permissions: Permissions) -> None:
         self._permissions = permissions
@@ -63,32 +63,32 @@ class PartReader:
         self.zones: dict[str, str] = {}
 
     def check(self, name: str) -> Kind:
-        """Return the part as a check. Nothing is loaded or imported for it."""
-        part = self._decode()
-        settings = expand_check(self._fill(part.written, _WRITTEN_CHECK)) if part.written else {}
-        settings |= part.settings | {"name": name, "from": None}
+        """Return the entry as a check. Nothing is loaded or imported for it."""
+        entry = self._decode()
+        settings = expand_check(self._fill(entry.written, _WRITTEN_CHECK)) if entry.written else {}
+        settings |= entry.settings | {"name": name, "from": None}
         if (kind := KINDS.get(settings["kind"])) is None:
             raise too_old(f"the kind of check {settings['kind']}")
         check = kind.model_validate_json(json.dumps(settings))
-        if part.inherited is None:
+        if entry.inherited is None:
             return check
-        inherited = self._inherit(part.inherited, inheritable_settings(check), _WRITTEN_CHECK)
+        inherited = self._inherit(entry.inherited, inheritable_settings(check), _WRITTEN_CHECK)
         return kind.model_validate_json(json.dumps(check.model_dump(mode="json") | inherited))
 
     def endpoint(self, name: str) -> EndpointConfig:
-        """Return the part as a DynamoDB endpoint."""
-        part = self._decode()
-        settings = self._fill(part.written, EndpointConfig) if part.written else {}
+        """Return the entry as a DynamoDB endpoint."""
+        entry = self._decode()
+        settings = self._fill(entry.written, EndpointConfig) if entry.written else {}
         if "dynamodb" in settings:
             settings |= endpoint_address(str(settings.pop("dynamodb")))
-        if part.inherited:
-            settings |= self._inherit(part.inherited, {"addresses"}, _Offered)
-        return EndpointConfig.model_validate_json(json.dumps(settings | part.settings | {"name": name, "from": None}))
+        if entry.inherited:
+            settings |= self._inherit(entry.inherited, {"addresses"}, _Offered)
+        return EndpointConfig.model_validate_json(json.dumps(settings | entry.settings | {"name": name, "from": None}))
 
     def group(self, allowed: Collection[str]) -> dict[str, Any]:
-        """Return the part as settings of the ``canary`` section, which must all be among ``allowed``."""
-        part = self._decode()
-        settings = part.settings | (self._fill(part.written, CanaryConfig) if part.written else {})
+        """Return the entry as settings of the ``canary`` section, which must all be among ``allowed``."""
+        entry = self._decode()
+        settings = entry.settings | (self._fill(entry.written, CanaryConfig) if entry.written else {})
         if unknown := sorted(settings.keys() - set(allowed)):
             raise too_old(f"the setting canary.{unknown[0]} in an assignment")
         config = CanaryConfig.model_validate_json(json.dumps(settings))
@@ -114,15 +114,15 @@ class PartReader:
             return too_old(f"the setting {key} as it is written")
         return Unusable("cannot_prepare", f"{key}: {problem['msg'].removeprefix('Value error, ')}; check its variables")
 
-    def _decode(self) -> Part:
+    def _decode(self) -> ShareEntry:
         try:
-            part = msgspec.convert(self._encoded, Part)
+            entry = msgspec.convert(self._encoded, ShareEntry)
         except msgspec.ValidationError:
             raise too_old("the form in which this is sent") from None
-        if part.withheld:
-            raise Unusable("secret_in_file", withheld_message(part.withheld))
-        self._is_written = part.written is not None
-        return part
+        if entry.withheld:
+            raise Unusable("secret_in_file", withheld_message(entry.withheld))
+        self._is_written = entry.written is not None
+        return entry
 
     def _inherit(self, offered: Written, names: Collection[str], model: Any) -> dict[str, Any]:
         """Return the offered settings that are among ``names``. The variables of the others need not be set."""

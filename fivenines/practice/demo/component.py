@@ -1,7 +1,7 @@
-"""Run one component (a "part"), such as the collector or one zone's canaries, in this process (shell).
+"""Run one component, such as the collector or one zone's canaries, in this process (shell).
 
-The supervisor starts it as ``python -m fivenines.practice.demo.part canary --zone az1 --config FILE``. It runs until it gets
-SIGINT or SIGTERM, or until the supervisor exits.
+The supervisor starts it as ``python -m fivenines.practice.demo.component canary --zone az1 --config FILE``. It runs
+until it gets SIGINT or SIGTERM, or until the supervisor exits.
 """
 
 import argparse
@@ -27,7 +27,7 @@ from fivenines_core.model.listening import listener_url
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
 """A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
-PARTS_FOLDER = "parts"
+COMPONENTS_FOLDER = "parts"
 """The folder in ``state_dir`` for the canaries' reload sockets, which only the supervisor uses."""
 
 
@@ -48,7 +48,7 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
             return ReloadOutcome(name, os.getpid(), problems=str(error).splitlines())
         return ReloadOutcome(name, os.getpid())
 
-    async with serve_reload_socket(state_dir / PARTS_FOLDER, name, update):
+    async with serve_reload_socket(state_dir / COMPONENTS_FOLDER, name, update):
         await canary
 
 
@@ -84,7 +84,7 @@ def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None =
 
 
 def main() -> int:
-    """Parse the arguments of ``python -m fivenines.practice.demo.part`` and run the component."""
+    """Parse the arguments of ``python -m fivenines.practice.demo.component`` and run the component."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=KINDS)
     parser.add_argument("--zone")
