@@ -16,7 +16,7 @@ import aiohttp
 
 from benchmarks.figures import Result
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.prometheus_server import PrometheusServer
 from tests.collector.receivers import real
 from tests.collector.stored_samples import StoredSeries, scrape_at, store
@@ -54,7 +54,7 @@ async def _measure(folder: Path) -> float:
         counters = ServiceCounters(
             service="shop", total="shop_requests_total", bad='code=~"5.."', part="route", duration="shop_seconds"
         )
-        server = PrometheusServer(counters, target, ServiceComponents(counters))
+        server = PrometheusServer(counters, target, ServiceParts(counters))
         counted: Counter[str] = Counter()
         cpu_seconds = 0.0
         for second in range(BASELINE_SECONDS, END_SECONDS + 1, SCRAPE_SECONDS):

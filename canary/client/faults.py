@@ -78,7 +78,7 @@ class Installation(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Component:
+class Party:
     """A router or canary host, with its zone and role taken from the configuration and never guessed from the name."""
 
     name: str
@@ -107,9 +107,7 @@ def skew_seconds(faults: Iterable[Fault], host: str) -> float:
     return sum(fault.seconds or 0.0 for fault in faults if fault.kind == "skew" and fault.canary == host)
 
 
-def network_effect(
-    faults: Iterable[Fault], sender: Component, receiver: Component, draw: Callable[[], float]
-) -> NetworkEffect:
+def network_effect(faults: Iterable[Fault], sender: Party, receiver: Party, draw: Callable[[], float]) -> NetworkEffect:
     """Return the faults' combined effect on a message. ``draw`` supplies a number in [0, 1) for each drop fault."""
     delay, lost = 0.0, False
     for fault in faults:
@@ -122,7 +120,7 @@ def network_effect(
     return NetworkEffect(delay, lost) if delay or lost else NO_EFFECT
 
 
-def _applies_to(fault: Fault, sender: Component, receiver: Component) -> bool:
+def _applies_to(fault: Fault, sender: Party, receiver: Party) -> bool:
     if fault.source is None or fault.target is None:
         return False
     forward = _matches(fault.source, sender) and _matches(fault.target, receiver)
@@ -130,7 +128,7 @@ def _applies_to(fault: Fault, sender: Component, receiver: Component) -> bool:
     return forward or reverse
 
 
-def _matches(selector: str | RolePlace, component: Component) -> bool:
+def _matches(selector: str | RolePlace, party: Party) -> bool:
     if isinstance(selector, RolePlace):
-        return selector.zone in (None, component.zone) and selector.role in (None, component.role)
-    return selector == component.name
+        return selector.zone in (None, party.zone) and selector.role in (None, party.role)
+    return selector == party.name

@@ -6,14 +6,14 @@ import os
 import random
 from collections.abc import Callable, Mapping
 
-from canary.client.faults import NO_EFFECT, Component, Fault, NetworkEffect, is_sick, network_effect, skew_seconds
+from canary.client.faults import NO_EFFECT, Fault, NetworkEffect, Party, is_sick, network_effect, skew_seconds
 from canary.client.path import PathMap
 
 
 class Network:
     """The fault injection point for one host's messages. Without active faults it costs one comparison per message."""
 
-    def __init__(self, host: Component, faults: Mapping[str, Fault], paths: PathMap, seed: object = None) -> None:
+    def __init__(self, host: Party, faults: Mapping[str, Fault], paths: PathMap, seed: object = None) -> None:
         self._host = host
         self.faults = faults
         """The active faults by id; almost always empty."""
@@ -62,7 +62,7 @@ class Network:
             await _hang()
 
     def _effect(self, address: str, *, outbound: bool) -> NetworkEffect:
-        router = self.paths.component_at(address)
+        router = self.paths.party_at(address)
         if router is None:
             return NO_EFFECT
         ends = (self._host, router) if outbound else (router, self._host)

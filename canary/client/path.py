@@ -7,7 +7,7 @@ is behind which address. Response headers name the router, the storage node and 
 
 import msgspec
 
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.config import CanaryConfig
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VersionLimiter, header_text, version_text
 
@@ -56,10 +56,10 @@ class PathMap:
         # Longest first: eu-west-node-1 is in zone eu-west, even if there is also a zone eu.
         self._zone_prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
 
-    def component_at(self, address: str) -> Component | None:
+    def party_at(self, address: str) -> Party | None:
         """Return the router at ``IP:port``, if it is configured."""
         router = self._router(address)
-        return Component(router, self._zone_by_router[router], "router") if router else None
+        return Party(router, self._zone_by_router[router], "router") if router else None
 
     def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
         """Return the path of a request that was sent to ``address``.

@@ -6,7 +6,7 @@ import itertools
 from time import monotonic
 
 from canary.dynamodb import requests, responses
-from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.items import BadItem, ItemValue
 from canary.dynamodb.store import ProbedTable
 from canary.dynamodb.uncounted import send_uncounted
@@ -15,30 +15,30 @@ PARTITION_KEY = "canary-heartbeat"
 """The sort key is the writer's region, so regions never write the same item."""
 
 
-async def exchange_heartbeats(components: HostComponents, probed_table: ProbedTable) -> None:
+async def exchange_heartbeats(context: HostContext, probed_table: ProbedTable) -> None:
     """Write our heartbeat and read the other regions' every ``cadence_seconds``, until cancelled.
 
     A host that has failed its self-check (``recused``) pauses, because its clock may be wrong.
     """
     await probed_table.keys.found.wait()
     table = probed_table.table
-    for turn in itertools.count(components.host.rank):
+    for turn in itertools.count(context.host.rank):
         async with asyncio.TaskGroup() as group:
-            if components.selfcheck.recused:
+            if context.selfcheck.recused:
                 probed_table.freshness.ages.clear()
             else:
-                beat = ItemValue(turn, components.host.name, written_ms=int(components.clock.wall() * 1000))
+                beat = ItemValue(turn, context.host.name, written_ms=int(context.clock.wall() * 1000))
                 write = requests.put(table.name, (PARTITION_KEY, table.key.region), beat)
-                group.create_task(send_uncounted(components, probed_table, write, turn))
+                group.create_task(send_uncounted(context, probed_table, write, turn))
                 for source in table.other_regions:
-                    group.create_task(_read_heartbeat(components, probed_table, source, turn))
-            await asyncio.sleep(components.config.cadence_seconds)
+                    group.create_task(_read_heartbeat(context, probed_table, source, turn))
+            await asyncio.sleep(context.config.cadence_seconds)
 
 
-async def _read_heartbeat(components: HostComponents, probed_table: ProbedTable, source: str, turn: int) -> None:
-    key, wall, at = (PARTITION_KEY, source), components.clock.wall(), monotonic()
+async def _read_heartbeat(context: HostContext, probed_table: ProbedTable, source: str, turn: int) -> None:
+    key, wall, at = (PARTITION_KEY, source), context.clock.wall(), monotonic()
     if body := await send_uncounted(
-        components, probed_table, requests.get(probed_table.table.name, key, strong=False), turn
+        context, probed_table, requests.get(probed_table.table.name, key, strong=False), turn
     ):
         with contextlib.suppress(BadItem):
             heartbeat = responses.parse_get_item(body, key)

@@ -14,7 +14,7 @@ from canary.client.attempt import AttemptRequest, new_call_id
 from canary.client.classify import SUCCESS, Verdict
 from canary.client.trace import Trace
 from canary.dynamodb import requests
-from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.probes import OperationBuilder, PendingOperation, ProbeTurn
 from canary.dynamodb.retries import FailedAttempt, RetryPolicy
 from canary.dynamodb.store import ProbedTable
@@ -33,38 +33,36 @@ MAX_CALLS = 64
 class SdkStream:
     """One zone's stream of SDK-like calls, run by its first host."""
 
-    def __init__(self, components: HostComponents, seed: int | None = None) -> None:
-        self._components = components
-        config = components.config.sdk
+    def __init__(self, context: HostContext, seed: int | None = None) -> None:
+        self._context = context
+        config = context.config.sdk
         self._policy = RetryPolicy(config.retry_mode, config.max_attempts)
-        self._endpoints = components.config.endpoints
+        self._endpoints = context.config.endpoints
         self._table_by_endpoint = {
-            endpoint.name: probed_table
-            for probed_table in components.tables
-            for endpoint in probed_table.table.endpoints
+            endpoint.name: probed_table for probed_table in context.tables for endpoint in probed_table.table.endpoints
         }
         self._random = random.Random(seed)
-        self._turn = itertools.count(components.host.rank)
+        self._turn = itertools.count(context.host.rank)
         self._free_slots = MAX_CALLS
 
     async def run(self) -> None:
         """Start a call every cadence until cancelled. A slow call does not delay later ones."""
-        cadence = self._components.config.sdk.cadence_seconds
+        cadence = self._context.config.sdk.cadence_seconds
         if not self._table_by_endpoint or not cadence:
             return
-        for probed_table in self._components.tables:
+        for probed_table in self._context.tables:
             await probed_table.keys.planned.wait()
         # Offset by a prime fraction of the cadence, so that calls do not coincide with scheduled probes.
-        next_at = monotonic() + cadence * ((self._components.host.rank * 0.37 + 0.13) % 1)
+        next_at = monotonic() + cadence * ((self._context.host.rank * 0.37 + 0.13) % 1)
         async with asyncio.TaskGroup() as group:
             while True:
                 await asyncio.sleep(max(0.0, next_at - monotonic()))
                 late = monotonic() - next_at
                 cell = self._cell(number := next(self._turn))
                 if not self._table_by_endpoint[cell.endpoint].signer.has_key:
-                    self._components.recorder.unobserved(cell, next_at, "key_missing")
+                    self._context.recorder.unobserved(cell, next_at, "key_missing")
                 elif late > cadence or not self._free_slots:
-                    self._components.recorder.unobserved(cell, next_at, "late")
+                    self._context.recorder.unobserved(cell, next_at, "late")
                 else:
                     group.create_task(self._call(cell, number, next_at))
                 next_at += cadence
@@ -80,7 +78,7 @@ class SdkStream:
             await self._run_attempts(cell, number, intended)
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other calls continue
             log_probe_error(cell.endpoint, error)
-            self._components.recorder.unobserved(cell, intended, CANARY_FAULT)
+            self._context.recorder.unobserved(cell, intended, CANARY_FAULT)
         finally:
             self._free_slots += 1
 
@@ -91,7 +89,7 @@ class SdkStream:
         call_id = new_call_id()
         while True:
             attempts += 1
-            trace = await self._components.client.attempt(
+            trace = await self._context.client.attempt(
                 self._request(cell, operation, number, attempts, began=began, call_id=call_id)
             )
             verdict = verdict_of(operation, trace)
@@ -114,11 +112,11 @@ class SdkStream:
 
     def _build_operation(self, cell: Cell, number: int, probed_table: ProbedTable) -> PendingOperation:
         """Build the cell's operation on the stream's own item in the next partition."""
-        components, turn, keys = self._components, number // len(OPERATIONS), probed_table.keys.keys
+        context, turn, keys = self._context, number // len(OPERATIONS), probed_table.keys.keys
         key = keys[turn // len(self._endpoints) % len(keys)]
-        builder = OperationBuilder(probed_table.table, components.host, components.all_hosts, components.history)
-        item = (key.pk, f"{probed_table.table.region}/{components.host.name}/{cell.endpoint}/sdk")
-        probe_turn = ProbeTurn(number, keys, monotonic(), int(components.clock.wall() * 1000))
+        builder = OperationBuilder(probed_table.table, context.host, context.all_hosts, context.history)
+        item = (key.pk, f"{probed_table.table.region}/{context.host.name}/{cell.endpoint}/sdk")
+        probe_turn = ProbeTurn(number, keys, monotonic(), int(context.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
             return builder.write_item(item, key, probe_turn)
         return builder.read_item(item, key, probe_turn, strong=cell.operation is OperationClass.STRONG_READ)
@@ -126,7 +124,7 @@ class SdkStream:
     def _request(
         self, cell: Cell, operation: PendingOperation, number: int, attempt: int, *, began: float, call_id: str
     ) -> AttemptRequest:
-        components, signer = self._components, self._table_by_endpoint[cell.endpoint].signer
+        context, signer = self._context, self._table_by_endpoint[cell.endpoint].signer
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
         max_attempts = self._policy.max_attempts
         return AttemptRequest(
@@ -137,12 +135,12 @@ class SdkStream:
                 operation.request,
                 host,
                 signer,
-                components.clock.wall(),
+                context.clock.wall(),
                 call_id=call_id,
                 attempt=attempt,
                 attempts=max_attempts,
             ),
-            began + components.config.deadline_seconds,
+            began + context.config.deadline_seconds,
             call_id,
         )
 
@@ -151,15 +149,15 @@ class SdkStream:
     ) -> None:
         if verdict.reason in OWN_FAULTS:  # the scheduled probes determine whose fault this was
             if level is Level.ATTEMPT:
-                self._components.recorder.unobserved(cell, began, verdict.reason)
+                self._context.recorder.unobserved(cell, began, verdict.reason)
             return
-        self._components.recorder.record(
+        self._context.recorder.record(
             ProbeResult(
                 cell=cell,
                 table=self._table_by_endpoint[cell.endpoint].table.label,
                 intended=began,
                 started=began,
-                at=self._components.clock.wall(began),
+                at=self._context.clock.wall(began),
                 trace=trace,
                 verdict=verdict,
                 partition=operation.key.partition,

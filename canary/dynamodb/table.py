@@ -10,7 +10,7 @@ import msgspec
 
 from canary.client.attempt import AttemptRequest, HttpClient
 from canary.client.classify import SUCCESS, classify_response, error_type
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
@@ -73,7 +73,7 @@ class TableMaker:
     def __init__(self, table: Table, config: CanaryConfig, profile: str | None = None) -> None:
         self._table = table
         self._resolver, self._pool = Resolver(config.resolver, config.domain_resolvers), ConnectionPool()
-        network = Network(Component("table", "", "canary"), {}, PathMap(config))
+        network = Network(Party("table", "", "canary"), {}, PathMap(config))
         self._client = HttpClient(
             self._resolver, network, self._pool, tls_context(str(config.ca_file) if config.ca_file else None)
         )

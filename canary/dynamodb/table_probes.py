@@ -21,7 +21,7 @@ from canary.client.classify import SUCCESS, Verdict, classify_response, failed
 from canary.client.trace import Trace
 from canary.dynamodb import requests
 from canary.dynamodb.extra_probes import QuarantineTarget
-from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.pooled_attempt import PooledAttempt, prepare_attempt
 from canary.dynamodb.probes import KEYED, OperationBuilder, PendingOperation, ProbeTurn, check_content
 from canary.dynamodb.rejections import WAIT_SECONDS, RejectionTracker
@@ -66,16 +66,14 @@ class TableProber:
 
     def __init__(
         self,
-        components: HostComponents,
+        context: HostContext,
         probed_table: ProbedTable,
         spawn: Callable[[Coroutine[None, None, None]], object],
         on_failure: Callable[[], None],
     ) -> None:
-        self._components = components
+        self._context = context
         self._probed_table = probed_table
-        self._operations = OperationBuilder(
-            probed_table.table, components.host, components.all_hosts, components.history
-        )
+        self._operations = OperationBuilder(probed_table.table, context.host, context.all_hosts, context.history)
         self._spawn = spawn
         self._on_failure = on_failure
         self._endpoints = {endpoint.name: endpoint for endpoint in probed_table.table.endpoints}
@@ -99,12 +97,12 @@ class TableProber:
             self._record_setup_fault("key_missing", tick, quarantined, confirmation)
             return None
         try:
-            at = self._components.clock.wall(tick.intended)
+            at = self._context.clock.wall(tick.intended)
             turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), repeated.key if repeated else None)
             operation = self._operations.build(tick.cell, turn)
             request = self._request(tick, operation, len(keys), at, confirmation)
             probe = TableProbe(tick, operation, request, at, quarantined, confirmation)
-            probe.pooled = prepare_attempt(self._components.client, request, partial(self._on_finished, probe))
+            probe.pooled = prepare_attempt(self._context.client, request, partial(self._on_finished, probe))
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other probes continue
             self._record_internal_error(error, tick, quarantined, confirmation)
             return None
@@ -113,13 +111,13 @@ class TableProber:
     def _request(
         self, tick: Tick, operation: PendingOperation, key_count: int, at: float, confirmation: Confirmation | None
     ) -> AttemptRequest:
-        components, signer, cell, call_id = self._components, self._probed_table.signer, tick.cell, new_call_id()
+        context, signer, cell, call_id = self._context, self._probed_table.signer, tick.cell, new_call_id()
         return AttemptRequest(
             self._endpoints[cell.endpoint],
             cell.connection,
-            address_index(tick.number, cell.index, components.host.rank, key_count),
+            address_index(tick.number, cell.index, context.host.rank, key_count),
             lambda host: requests.request(operation.request, host, signer, at, call_id=call_id),
-            tick.intended + components.config.deadline_seconds,
+            tick.intended + context.config.deadline_seconds,
             call_id,
             confirmation.address if confirmation else None,
         )
@@ -132,7 +130,7 @@ class TableProber:
 
     async def _attempt(self, probe: TableProbe) -> None:
         try:
-            self._on_finished(probe, await self._components.client.attempt(probe.request))
+            self._on_finished(probe, await self._context.client.attempt(probe.request))
         except Exception as error:  # noqa: BLE001
             self._record_internal_error(error, probe.tick, probe.quarantined, probe.confirmation)
 
@@ -182,7 +180,7 @@ class TableProber:
             cell=probe.tick.cell,
             table=self._probed_table.table.label,
             intended=intended,
-            started=self._components.recorder.started(intended, probe.started),
+            started=self._context.recorder.started(intended, probe.started),
             at=probe.at,
             trace=trace,
             verdict=verdict,
@@ -190,18 +188,18 @@ class TableProber:
             one_partition=operation.one_partition,
             level=Level.ATTEMPT if probe.confirmation is None else Level.CONFIRM,
         )
-        trusted = self._components.recorder.record(result) is None
+        trusted = self._context.recorder.record(result) is None
         if operation.one_partition:
             self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (
             probe.confirmation is not None and trusted and verdict.outcome.is_bad
         ):  # a scheduled probe's failure starts the watch later, when the collector reports it back
-            self._components.close_watch.failed(probe.tick.cell, trace.address, monotonic())
+            self._context.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.confirmation is None and probe.tick.cell.operation in KEYED:
             self._update_quarantine(probe, verdict, trusted=trusted)
 
     def _update_quarantine(self, probe: TableProbe, verdict: Verdict, *, trusted: bool) -> None:
-        quarantine = self._components.quarantine
+        quarantine = self._context.quarantine
         if verdict is SUCCESS and not len(quarantine):  # almost always
             return
         target = QuarantineTarget(probe.tick.cell, probe.operation.key)
@@ -240,9 +238,9 @@ class TableProber:
         If the quarantine requested the probe, let it schedule another.
         """
         if confirmation is None:
-            self._components.recorder.unobserved(tick.cell, tick.intended, reason)
+            self._context.recorder.unobserved(tick.cell, tick.intended, reason)
         if quarantined is not None:
-            self._components.quarantine.record_no_result(quarantined)
+            self._context.quarantine.record_no_result(quarantined)
 
 
 def verdict_of(operation: PendingOperation, trace: Trace) -> Verdict:

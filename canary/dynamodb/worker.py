@@ -17,7 +17,7 @@ from collections.abc import Callable, Coroutine
 from time import monotonic
 from typing import Any
 
-from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.old_items import remove_old_items
 from canary.dynamodb.store import ProbedTable
 from canary.dynamodb.table_probes import TableProber
@@ -35,8 +35,8 @@ Spawn = Callable[[Coroutine[Any, Any, None]], object]
 class TableWorker:
     """Runs the table probes of one canary host."""
 
-    def __init__(self, components: HostComponents) -> None:
-        self.components = components
+    def __init__(self, context: HostContext) -> None:
+        self.context = context
         self._quarantine_wakeup = asyncio.Event()
         self._close_watch_wakeup = asyncio.Event()
         self._extra_number = itertools.count()
@@ -49,9 +49,9 @@ class TableWorker:
             group.create_task(self._run_close_watch())
             group.create_task(self._run_quarantine())
             group.create_task(self._refresh())
-            for probed_table in self.components.tables:
+            for probed_table in self.context.tables:
                 group.create_task(self._run_table_probes(probed_table, group.create_task))
-                group.create_task(remove_old_items(self.components, probed_table))
+                group.create_task(remove_old_items(self.context, probed_table))
 
     def on_failure(self, request: ConfirmationRequest, confirmer: Confirmer) -> None:
         """Add a cell that has failed to the close watch, and repeat its probe at once if ``confirmer`` accepts."""
@@ -59,7 +59,7 @@ class TableWorker:
         if (confirmation := confirmer.accept(request, prober.keys if prober else (), now)) is not None:
             self._confirm(confirmation, now)
         if (cell := confirmer.cell(request)) is not None:
-            self.components.close_watch.failed(cell, request.address, now)
+            self.context.close_watch.failed(cell, request.address, now)
             self._close_watch_wakeup.set()
 
     def _confirm(self, confirmation: Confirmation, now: float) -> None:
@@ -71,42 +71,38 @@ class TableWorker:
 
     def close(self) -> None:
         """Close the sockets that no task owns."""
-        self.components.pool.close()
-        self.components.resolver.close()
+        self.context.pool.close()
+        self.context.resolver.close()
 
     async def _run_table_probes(self, probed_table: ProbedTable, spawn: Spawn) -> None:
         await probed_table.keys.planned.wait()
-        components, now = self.components, monotonic()
-        prober = TableProber(components, probed_table, spawn, self._quarantine_wakeup.set)
+        context, now = self.context, monotonic()
+        prober = TableProber(context, probed_table, spawn, self._quarantine_wakeup.set)
         names = {endpoint.name for endpoint in probed_table.table.endpoints}
         self._prober_by_endpoint |= dict.fromkeys(names, prober)
-        origin = now - components.clock.wall(now)
-        schedules = schedules_of(
-            components.config, components.host, len(components.all_hosts), names, origin=origin, start=now
-        )
+        origin = now - context.clock.wall(now)
+        schedules = schedules_of(context.config, context.host, len(context.all_hosts), names, origin=origin, start=now)
         try:
-            await OpenLoop(
-                schedules, prepare=prober.prepare, start=prober.start, missed=components.recorder.missed
-            ).run()
+            await OpenLoop(schedules, prepare=prober.prepare, start=prober.start, missed=context.recorder.missed).run()
         finally:
             prober.evaluate_finished()
 
     async def _refresh(self) -> None:
         """Periodically re-resolve the addresses used for pooled attempts."""
-        client, config = self.components.client, self.components.config
+        client, config = self.context.client, self.context.config
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
             await asyncio.gather(*(client.refresh(endpoint, config.deadline_seconds) for endpoint in config.endpoints))
 
     async def _run_quarantine(self) -> None:
         """Start the quarantine's extra probes, sleeping while it is empty."""
-        quarantine = self.components.quarantine
+        quarantine = self.context.quarantine
         while True:
             if not len(quarantine):
                 self._quarantine_wakeup.clear()
                 await self._quarantine_wakeup.wait()
             quarantine.retain_keys(
-                frozenset(key for probed_table in self.components.tables for key in probed_table.keys.keys)
+                frozenset(key for probed_table in self.context.tables for key in probed_table.keys.keys)
             )
             now = monotonic()
             for target in quarantine.due(now):
@@ -118,7 +114,7 @@ class TableWorker:
 
     async def _run_close_watch(self) -> None:
         """Start the close watch's extra probes, sleeping while it is empty."""
-        close_watch = self.components.close_watch
+        close_watch = self.context.close_watch
         while True:
             if not len(close_watch):
                 self._close_watch_wakeup.clear()

@@ -18,7 +18,7 @@ from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.dynamodb.extra_probes import CloseWatch, Quarantine
 from canary.dynamodb.history import WriteHistory
-from canary.dynamodb.host_parts import HostComponents
+from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.replication_lag import exchange_heartbeats
 from canary.dynamodb.sdk_stream import SdkStream
 from canary.dynamodb.store import build_probed_table
@@ -74,7 +74,7 @@ class ZoneTables:
         """Probe until cancelled. ``on_probing`` is called once the probes of all tables have begun."""
         with ExitStack() as stack:
             workers = [stack.enter_context(closing(self._build_worker(host))) for host in hosts]
-            self._clients[:] = [worker.components.client for worker in workers]
+            self._clients[:] = [worker.context.client for worker in workers]
             async with asyncio.TaskGroup() as group:
                 self._start_tasks(group, workers)
                 for host, worker in zip(hosts, workers, strict=True):
@@ -98,7 +98,7 @@ class ZoneTables:
             began=monotonic(),
             eventual_age_seconds=config.eventual_age_seconds,
         )
-        components = HostComponents(
+        context = HostContext(
             config=config,
             host=host.host,
             all_hosts=self._all_hosts,
@@ -113,27 +113,27 @@ class ZoneTables:
             close_watch=CloseWatch(config.close_probes_per_second),
             selfcheck=host.selfcheck,
         )
-        return TableWorker(components)
+        return TableWorker(context)
 
     def _start_tasks(self, group: asyncio.TaskGroup, workers: Sequence[TableWorker]) -> None:
         for table in self._tables:
             label = table.table.label
             group.create_task(keep_running(f"key discovery of {label}", table.keys.run))
             if table.table.other_regions:
-                exchange = partial(exchange_heartbeats, workers[0].components, table)
+                exchange = partial(exchange_heartbeats, workers[0].context, table)
                 group.create_task(keep_running(f"heartbeats of {label}", exchange))
             if table.credentials is not None:
                 renew = partial(table.credentials.keep_updated, table.signer)
                 group.create_task(keep_running(f"key renewal of {label}", renew))
-        stream = SdkStream(workers[0].components, seed=random.getrandbits(64))
+        stream = SdkStream(workers[0].context, seed=random.getrandbits(64))
         group.create_task(keep_running("SDK calls of the canary", stream.run))
         for worker in workers:
-            group.create_task(keep_running(f"table probes of {worker.components.host.name}", worker.run))
+            group.create_task(keep_running(f"table probes of {worker.context.host.name}", worker.run))
         group.create_task(keep_running("metrics of the canary", partial(self._update_gauges, workers)))
 
     async def _update_gauges(self, workers: Sequence[TableWorker]) -> None:
         """Update the gauges of tables every second, and reset them at the end."""
-        metrics, hosts = self._metrics, [worker.components for worker in workers]
+        metrics, hosts = self._metrics, [worker.context for worker in workers]
         try:
             while True:
                 for each in hosts:

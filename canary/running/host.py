@@ -7,7 +7,7 @@ from functools import partial
 from time import monotonic
 
 from canary.client.clock import Clock
-from canary.client.faults import Component, Fault
+from canary.client.faults import Fault, Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.config import CanaryConfig
@@ -56,7 +56,7 @@ class Surroundings:
 
 
 class CanaryHost:
-    """The components of one host. They last for the whole run, also when the settings change."""
+    """The shared objects of one host. They last for the whole run, also when the settings change."""
 
     def __init__(
         self, config: CanaryConfig, host: Host, surroundings: Surroundings, paths: PathMap, ticker: LagTicker
@@ -64,7 +64,7 @@ class CanaryHost:
         self.host = host
         self._surroundings = surroundings
         self.network = network = Network(
-            Component(host.name, host.zone, "canary"), surroundings.faults, paths, boot_id := new_boot_id()
+            Party(host.name, host.zone, "canary"), surroundings.faults, paths, boot_id := new_boot_id()
         )
         self.clock = clock = Clock(lambda: network.skew_seconds, surroundings.utc_now)
         token = renewed_secret(config.collector_token_file, "collector_token_file")

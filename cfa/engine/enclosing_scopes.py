@@ -1,4 +1,4 @@
-"""Learn from the probes which zone and which service each component belongs to (pure).
+"""Learn from the probes which zone and which service each machine belongs to (pure).
 
 A scope says what an incident or a silence is about, such as ``{"router": "10.0.0.5:443"}``. A silence for a zone must
 also cover the routers in that zone, and a silence for a service must cover the checks of that service. No configuration
@@ -17,7 +17,7 @@ from fivenines_core.model.subject import service_of
 
 
 class EnclosingScopes:
-    """The zone and the service of each known component.
+    """The zone and the service of each known machine.
 
     ``cube`` holds the growing list of all paths seen so far. ``servers`` adds the zones of the servers whose metrics
     are scraped.
@@ -42,8 +42,8 @@ class EnclosingScopes:
         return expand_scope(scope, self._region, zones, services)
 
     def _learn(self, path: AttemptPath) -> None:
-        components = ((path.host, path.observer_zone), (path.router, path.router_zone), (path.node, path.node_zone))
-        for name, zone in components:
+        machines = ((path.host, path.observer_zone), (path.router, path.router_zone), (path.node, path.node_zone))
+        for name, zone in machines:
             if name and zone:
                 self._zones[name] = zone
         service = service_of(path.table, path.operation)

@@ -31,7 +31,7 @@ LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("custo
 def upgrade(state: dict[str, Any]) -> dict[str, Any]:
     """Upgrade a snapshot to the current layout.
 
-    Components that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
+    Sections that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
     # Version 13 lacks only fields whose defaults are right for it, such as an alert's ``known_failures``.
@@ -118,7 +118,7 @@ def _upgrade_checks(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
-    """Move the incidents that version 5 stores with each detector into the shared ``others`` component."""
+    """Move the incidents that version 5 stores with each detector into the shared ``others`` section."""
     masked_key, _ = LEGACY_COUNTER_DETECTORS["masked"]
     uncovered_key, _ = LEGACY_COUNTER_DETECTORS["uncovered"]
     # Each old detector's key in the snapshot → the key of its open incident in ``others``.

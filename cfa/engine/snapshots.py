@@ -4,7 +4,7 @@ The *evaluator* holds the statistics and detectors that turn results into incide
 minute or two, so that after a restart it only has to replay the newest results. The format is versioned msgpack with
 arrays as bytes; pickle is not used.
 
-Each component declares the type of its state (``stored_type``), and that type marks which values are times and which
+Each section declares the type of its state (``stored_type``), and that type marks which values are times and which
 are names of services. So all times can be shifted when the clock is set back, and all names changed after a rename.
 
 The stored keys never change, so some differ from the attribute names:
@@ -46,7 +46,7 @@ class _Progress(TypedDict):
 
 
 class _OwnState(TypedDict):
-    """The values of a snapshot that belong to no component."""
+    """The values of a snapshot that belong to no section."""
 
     scalars: _Progress
     last_bad_at: Timestamp | None
@@ -56,8 +56,8 @@ class _OwnState(TypedDict):
     returned_at: dict[str, Timestamp]
 
 
-def _components(evaluator: EvaluatorState) -> dict[str, Any]:
-    """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
+def _sections(evaluator: EvaluatorState) -> dict[str, Any]:
+    """Return the sections that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     statistics = evaluator.statistics
     return {
         "windows": statistics.windows,
@@ -75,8 +75,8 @@ def _components(evaluator: EvaluatorState) -> dict[str, Any]:
 
 def stored_types(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the type of each section of the evaluator's snapshot that can hold times or names, by its key."""
-    of_components = {name: component.stored_type for name, component in _components(evaluator).items()}
-    return stored_fields(_OwnState) | of_components
+    of_sections = {name: section.stored_type for name, section in _sections(evaluator).items()}
+    return stored_fields(_OwnState) | of_sections
 
 
 def dump(evaluator: EvaluatorState) -> bytes:
@@ -90,7 +90,7 @@ def dump(evaluator: EvaluatorState) -> bytes:
                 at=evaluator.at, feed_at=evaluator.feed_at, canary_at=evaluator.canary_at, is_blind=evaluator.is_blind
             ),
             "cube": statistics.cube.state(),
-            **{name: component.state() for name, component in _components(evaluator).items()},
+            **{name: section.state() for name, section in _sections(evaluator).items()},
             "last_bad_at": statistics.last_bad_at,
             "probed": sorted(evaluator.probed_tables),
             "recused": list(observers.untrusted.values()),
@@ -158,7 +158,7 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     evaluator.recorder.watched.keep(NEVER, evaluator.feed_at)
     evaluator.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
 
-    # These components keep their counts in arrays with one slot for each period, which the shift above cannot move.
+    # These sections keep their counts in arrays with one slot for each period, which the shift above cannot move.
     for detector in evaluator.counter_detectors:
         detector.set_back(seconds)
     evaluator.statistics.windows.set_back(seconds)
@@ -176,12 +176,12 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
 
     statistics = evaluator.statistics
     statistics.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
-    for name, component in _components(evaluator).items():
+    for name, section in _sections(evaluator).items():
         # The detector for slow responses exists only once a latency limit is configured. If the first limit was added
         # after the snapshot was taken, there is no state to load.
         is_new = name == "slow" and not state.get("slow")
         if not is_new:
-            component.load(state[name])
+            section.load(state[name])
     statistics.last_bad_at = state["last_bad_at"]
     statistics.reserve()
 

@@ -32,7 +32,7 @@ class Meaning:
     """The upper bound of a histogram's bucket, or None for a sample of the counter."""
 
 
-class ServiceComponents:
+class ServiceParts:
     """The parts of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit.
 
     ``meaning_of`` returns the :class:`Meaning` of a sample's labels, which it parses only once. The

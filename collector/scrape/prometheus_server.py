@@ -16,7 +16,7 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.latency import NATIVE_HINT, histogram_problem
 from collector.scrape.metrics_page import bucket_sample_name, counter_names, parse_number
 from collector.scrape.observers import Observers
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries, parse_response
 from collector.scrape.series_tracker import (
@@ -62,12 +62,12 @@ class PrometheusServer:
         self,
         counters: ServiceCounters,
         target: ScrapeTarget,
-        components: ServiceComponents,
+        parts: ServiceParts,
         replica_labels: Collection[str] = (),
     ) -> None:
         self.target, self.limits = target, _LIMITS
         self._config = counters
-        self._service = ServiceServer(counters, target, components)
+        self._service = ServiceServer(counters, target, parts)
         self._tracker = SeriesTracker(replica_labels)
         self._observers = Observers(counters.counted_by, target)
         self._labels = _meaningful_labels(counters)
@@ -81,7 +81,7 @@ class PrometheusServer:
         return prometheus_query.query_url(self.target.url, query)
 
     def read(self, text: str, at: float) -> ScrapeResult:
-        """Return each component's increase since the last response, or a problem if it cannot be complete."""
+        """Return each part's increase since the last response, or a problem if it cannot be complete."""
         response = parse_response(text)
         name, _ = parse_selector(self._config.total)
         if not (counters := response.named(*counter_names(name))):
@@ -245,7 +245,7 @@ def _latest_values(all_series: Iterable[QuerySeries]) -> dict[str, float]:
 
 
 def _meaningful_labels(config: ServiceCounters) -> list[str]:
-    """Return the labels that decide a request's component and outcome."""
+    """Return the labels that decide a request's part and outcome."""
     matchers = (*parse_matchers(config.bad), *parse_matchers(config.excluded or ""))
     return sorted({matcher.label for matcher in matchers} | ({config.part} if config.part else set()))
 

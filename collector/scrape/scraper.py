@@ -22,7 +22,7 @@ from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.prometheus_server import PrometheusServer
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
@@ -68,22 +68,18 @@ class Scraper:
         """Each target's last Date header, and the time at which it first had that value."""
         self._warnings: set[tuple[str, str]] = set()
         self._gaps = ScrapeGaps()
-        components_per_service = [
-            ServiceComponents(counters, config.published_parts) for counters in config.service_counters
-        ]
-        metrics.parts_overflowed.set_function(
-            lambda: sum(components.overflowed for components in components_per_service)
-        )
+        parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
+        metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
         self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
         sources: dict[str, str] = {}
-        for counters, components in zip(config.service_counters, components_per_service, strict=True):
+        for counters, parts in zip(config.service_counters, parts_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
                 sources[target.name] = service_component(counters.service, counters.counted_by)
                 if counters.source == "prometheus":
-                    server = PrometheusServer(counters, target, components, config.customers.replica_labels)
+                    server = PrometheusServer(counters, target, parts, config.customers.replica_labels)
                     self._servers += [server, server.durations]
                 else:
-                    self._servers.append(ServiceServer(counters, target, components))
+                    self._servers.append(ServiceServer(counters, target, parts))
         self._unreadable = UnreadableServices(sources, TROUBLES)
 
     def states(self) -> list[TargetState]:

@@ -1,7 +1,7 @@
 """Interpret the request counters of a user's own service, from its metrics page (pure).
 
 The configured label matchers sort requests into successes, failures and excluded requests. One label may also split
-them by component, such as a route. The results are readings (counts per label set and second) for the ledger, the
+them by part, such as a route. The results are readings (counts per label set and second) for the ledger, the
 collector's database.
 """
 
@@ -19,7 +19,7 @@ from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
 from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
 from collector.scrape.metrics_page import PageReader, bound_of, without_bound
 from collector.scrape.observers import Observer
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.replicas import INDISTINCT, Replicas
 from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapeResult
@@ -43,10 +43,10 @@ class Sampling(NamedTuple):
 class ServiceServer:
     """A scrape target of a user's service, which turns its counters into ledger readings."""
 
-    def __init__(self, counters: ServiceCounters, target: ScrapeTarget, components: ServiceComponents) -> None:
+    def __init__(self, counters: ServiceCounters, target: ScrapeTarget, parts: ServiceParts) -> None:
         self.target = target
         self.observer = Observer(target.name, target.zone)
-        self._config, self._components = counters, components
+        self._config, self._parts = counters, parts
         self._reader = PageReader(counters)
         self._replicas = Replicas()
         self._versions = VersionLimiter()
@@ -73,7 +73,7 @@ class ServiceServer:
         return {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip", "Connection": "close"}
 
     def read(self, text: str, at: float) -> ScrapeResult:
-        """Return each component's increase since the last scrape, or a problem if the counter or a label is missing."""
+        """Return each part's increase since the last scrape, or a problem if the counter or a label is missing."""
         (process,) = self._parse_processes(text)
         result = self._count(process, text, at)
         if self._replicas.is_in_doubt(process):
@@ -133,11 +133,11 @@ class ServiceServer:
             return {"": increases}
         by_version: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for sample, increase in increases.items():
-            by_version[self._components.meaning_of(sample).version][sample] = increase
+            by_version[self._parts.meaning_of(sample).version][sample] = increase
         return by_version
 
     def total(self, text: str) -> dict[str, dict[Outcome, int]]:
-        """Return each component's counts since its processes started."""
+        """Return each part's counts since its processes started."""
         counted: Counter[str] = Counter()
         for process in self._parse_processes(text):
             counted.update(deltas.increases(ScrapedPage(), ScrapedPage(counters=process.counters)))
@@ -167,7 +167,7 @@ class ServiceServer:
         """Return the labels that are needed to identify parts or failures but that no sample has."""
         return sorted(
             label
-            for label in self._components.needed_labels
+            for label in self._parts.needed_labels
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
@@ -176,9 +176,9 @@ class ServiceServer:
         counts: defaultdict[Outcome, dict[str, int]] = defaultdict(dict)
         histograms: defaultdict[tuple[str, str], Counter[float]] = defaultdict(Counter)
         for sample, increase in increases.items():
-            meaning = self._components.meaning_of(sample)
+            meaning = self._parts.meaning_of(sample)
             if meaning.is_beyond_limit:
-                self._components.overflowed += 1
+                self._parts.overflowed += 1
             if meaning.bound is None:
                 by_part = counts[meaning.outcome]
                 count = by_part.get(meaning.part, 0) + increase
@@ -190,7 +190,7 @@ class ServiceServer:
             at=sampling.at,
             counts=dict(counts),
             latency=self._latencies(histograms),
-            has_overflowed=self._components.overflowed > 0,
+            has_overflowed=self._parts.overflowed > 0,
             covered_seconds=sampling.covered_seconds,
         )
 

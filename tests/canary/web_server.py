@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from aiohttp import web
 
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.resolver import Resolver
@@ -52,7 +52,7 @@ async def server(routes=None, hosts=("127.0.0.1",)):
 @contextlib.contextmanager
 def canary_host(*checks):
     """Yield a function that makes one attempt of a check and returns its reason and trace."""
-    network, resolver = Network(Component(HOST.name, HOST.zone, "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
+    network, resolver = Network(Party(HOST.name, HOST.zone, "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
     runner = CheckRunner(checks, HOST, network, resolver)
 
     async def attempt(wanted=checks[0], seconds=30.0, turn=0, address=None):

@@ -9,7 +9,7 @@ import pytest
 
 from canary.client.path import PathMap
 from cfa.statistics.cube import path_of
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.prometheus_server import PrometheusServer
 from collector.scrape.service_server import ServiceServer
 from fivenines.config import ConfigError, parse
@@ -39,7 +39,7 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     text = f"services: {{shop: {{counters: {{total: r_total, bad: 'code=\"500\"', {settings}}}}}}}"
     (counters,) = parse(text, "file").collector.service_counters
     kind = PrometheusServer if counters.source == "prometheus" else ServiceServer
-    server = kind(counters, counters.targets[0], ServiceComponents(counters))
+    server = kind(counters, counters.targets[0], ServiceParts(counters))
     for at, page in enumerate(pages):
         reported = server.read(page, at)
         reported.commit()

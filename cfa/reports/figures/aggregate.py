@@ -31,7 +31,7 @@ ScopeKey = tuple[str, str, str, str]
 
 The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table``, ``endpoint``
 and ``store``, which is all tables of no service together.
-Services add ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
+Services add ``service``, ``check`` and ``part`` (all counts under one name, such as ``shop/orders``).
 """
 
 

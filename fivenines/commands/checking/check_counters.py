@@ -19,7 +19,7 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.latency import histogram_problem, unit_ms
 from collector.scrape.metrics_page import bound_of, list_counters
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.prometheus_server import PrometheusSurvey
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
@@ -60,7 +60,7 @@ async def check_counters(
 async def _check_server(
     counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession, slow_ms: float | None
 ) -> CounterCheckResult:
-    name, components = target.name, ServiceComponents(counters)
+    name, components = target.name, ServiceParts(counters)
     server = (PrometheusSurvey if counters.source == "prometheus" else ServiceServer)(counters, target, components)
     try:
         text, _ = await fetch(server, session)

@@ -11,7 +11,7 @@ from time import monotonic
 import msgspec
 
 from canary.client.classify import SUCCESS
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.probe import HostTools, Probe
@@ -68,7 +68,7 @@ async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asy
     if problem:
         return [CheckResult(check, Trace(), SUCCESS, setup_problem=problem)]
     timeout = check.deadline_seconds or canary.deadline_seconds
-    network = Network(Component(HOST, LOCATION, "canary"), {}, PathMap(canary))
+    network = Network(Party(HOST, LOCATION, "canary"), {}, PathMap(canary))
     with (
         contextlib.closing(Resolver(canary.resolver, canary.domain_resolvers)) as resolver,
         contextlib.closing(HostTools(HOST, LOCATION, network, resolver)) as tools,

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from canary.client.attempt import AttemptRequest, HttpClient
-from canary.client.faults import Component, Fault
+from canary.client.faults import Fault, Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
@@ -21,7 +21,7 @@ from canary.dynamodb.signature import Signer
 from fivenines_core.wire.observation import Connection, Phase
 from tests.canary.world import HOST, FakeDns, FakeStore, config, dns_server, store_server
 
-ME = Component("az1-canary-1", "az1", "canary")
+ME = Party("az1-canary-1", "az1", "canary")
 
 
 class Bench:

@@ -3,10 +3,10 @@
 import pytest
 from pydantic import ValidationError
 
-from canary.client.faults import NO_EFFECT, Component, Fault, NetworkEffect, is_sick, network_effect, skew_seconds
+from canary.client.faults import NO_EFFECT, Fault, NetworkEffect, Party, is_sick, network_effect, skew_seconds
 from cluster.faults.fault import Fault as StoreFault
 
-CANARY, ROUTER = Component("az1-canary-1", "az1", "canary"), Component("az2-router-1", "az2", "router")
+CANARY, ROUTER = Party("az1-canary-1", "az1", "canary"), Party("az2-router-1", "az2", "router")
 
 
 @pytest.mark.parametrize(
@@ -59,9 +59,7 @@ def test_network_faults_add_up_and_have_a_direction() -> None:
     drop = [network("drop", probability=0.5)]
     assert network_effect(drop, CANARY, ROUTER, lambda: 0.49).lost
     assert network_effect(drop, CANARY, ROUTER, lambda: 0.51) == NO_EFFECT
-    assert (
-        network_effect([network("partition")], CANARY, Component("az3-router-1", "az3", "router"), float) == NO_EFFECT
-    )
+    assert network_effect([network("partition")], CANARY, Party("az3-router-1", "az3", "router"), float) == NO_EFFECT
 
 
 def test_host_faults_affect_only_the_named_host() -> None:

@@ -11,7 +11,7 @@ import pytest
 from moto.server import ThreadedMotoServer
 
 from canary.client.attempt import AttemptRequest, HttpClient
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.pool import ConnectionPool
@@ -85,7 +85,7 @@ class Canary:
         me = next(host for host in self.everyone if host.name == name)
         history = WriteHistory(boot, first_version=1000, began=monotonic() - 100)
         self.questions = OperationBuilder(tables(config)[0], me, self.everyone, history)
-        network = Network(Component(me.name, me.zone, "canary"), {}, PathMap(config))
+        network = Network(Party(me.name, me.zone, "canary"), {}, PathMap(config))
         self.client = HttpClient(Resolver(None), network, ConnectionPool(), tls_context(None))
         self.endpoint = config.endpoints[0]
         self.signer = store.signer

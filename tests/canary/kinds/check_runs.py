@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
-from canary.client.faults import Component, Fault
+from canary.client.faults import Fault, Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.resolver import Resolver
@@ -33,7 +33,7 @@ async def run(
     wanted: AnyCheck, dns: FakeDns | None = None, seconds: float = 10.0, faults: Mapping[str, Fault] | None = None
 ) -> tuple[str, Phase | None, Trace]:
     """Reason, phase and trace of one attempt."""
-    network = Network(Component(HOST.name, HOST.zone, "canary"), faults or {}, PathMap(CanaryConfig()))
+    network = Network(Party(HOST.name, HOST.zone, "canary"), faults or {}, PathMap(CanaryConfig()))
     resolver = Resolver(f"127.0.0.1:{dns.port}" if dns else None)
     runner = CheckRunner((wanted,), HOST, network, resolver)
     try:

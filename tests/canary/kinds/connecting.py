@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from pydantic import TypeAdapter
 
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.resolver import Resolver
@@ -154,7 +154,7 @@ def check_of(url: str, **settings: Any) -> AnyCheck:
 
 @contextlib.contextmanager
 def runner_of(check: AnyCheck, name_server: int | None = None) -> Iterator[CheckRunner]:
-    network = Network(Component("canary-1", "az1", "canary"), {}, PathMap(CanaryConfig()))
+    network = Network(Party("canary-1", "az1", "canary"), {}, PathMap(CanaryConfig()))
     resolver = Resolver(f"127.0.0.1:{name_server}" if name_server else None)
     runner = CheckRunner((check,), Host("canary-1", "az1", 0), network, resolver)
     with contextlib.closing(resolver), contextlib.closing(runner):

@@ -10,7 +10,7 @@ import pytest
 from pydantic import ValidationError
 
 from canary.client.expiry import default_min_days
-from canary.client.faults import Component, Fault
+from canary.client.faults import Fault, Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.resolver import Resolver
@@ -121,9 +121,7 @@ async def test_http_sends_what_is_configured_and_keeps_a_pooled_connection() -> 
     async with site() as served:
         url = f"http://127.0.0.1:{served.port}/orders"
         sent = check(kind="http", url=url, method="POST", headers={"X-Key": "k"}, body='{"a": 1}', pooled=True)
-        runner = CheckRunner(
-            (), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
-        )
+        runner = CheckRunner((), HOST, Network(Party("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None))
         for number in range(2):
             await runner.run(sent, number, monotonic() + 10)
         line, headers, body = served.requests[0]
@@ -142,7 +140,7 @@ async def test_a_pooled_check_follows_its_name_to_another_address() -> None:
         dns.addresses["shop.test"] = ["127.0.0.1"]
         wanted = check(kind="http", url=f"http://shop.test:{served.port}/", pooled=True)
         network, resolver = (
-            Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())),
+            Network(Party("h", "z", "canary"), {}, PathMap(CanaryConfig())),
             Resolver(f"127.0.0.1:{dns.port}"),
         )
         runner = CheckRunner((wanted,), HOST, network, resolver)
@@ -164,7 +162,7 @@ async def test_a_hanging_lookup_does_not_keep_a_pooled_check_at_its_old_address(
         ]
         resolver = Resolver(f"127.0.0.1:{dns.port}", {"dead.test": f"127.0.0.1:{dead.port}"})
         runner = CheckRunner(
-            tuple(checks), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), resolver
+            tuple(checks), HOST, Network(Party("h", "z", "canary"), {}, PathMap(CanaryConfig())), resolver
         )
         await runner.run(checks[1], 0, monotonic() + 10)
         dns.addresses["shop.test"] = ["127.0.0.9"]
@@ -184,9 +182,7 @@ async def test_addresses_of_a_check_are_probed_in_turn_under_the_name_of_its_url
     async with site(context) as served:
         shared = {"addresses": ["127.0.0.1", "127.0.0.9"], "ca_file": str(authority)}
         url = f"https://shop.test:{served.port}/"
-        runner = CheckRunner(
-            (), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
-        )
+        runner = CheckRunner((), HOST, Network(Party("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None))
         for pooled in (False, True):
             wanted = check(kind="http", url=url, pooled=pooled, **shared)
             (good, good_trace), (refused, bad) = [await runner.run(wanted, n, monotonic() + 10) for n in (0, 1)]

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from canary.client.clock import Clock
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.trace import Trace
@@ -40,7 +40,7 @@ async def probe_until(names, attempt, is_done, monkeypatch):
         record=lambda result: seen.append((result.cell.endpoint, "result")),
         unobserved=lambda cell, _, reason: seen.append((cell.endpoint, reason)),
     )
-    network = Network(Component("h", "z", "canary"), {}, PathMap(config))
+    network = Network(Party("h", "z", "canary"), {}, PathMap(config))
     worker = CheckWorker(config, Host("h", "z", 0), 1, network=network, clock=Clock(), recorder=recorder)
     task = asyncio.create_task(worker.run())
     while not (is_done(seen) or task.done()):

@@ -7,7 +7,7 @@ import pytest
 from pydantic import ValidationError
 
 from canary.client.clock import Clock
-from canary.client.faults import Component
+from canary.client.faults import Party
 from canary.client.network import Network
 from canary.client.path import PathMap
 from canary.client.trace import AttemptFailed
@@ -66,7 +66,7 @@ async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.Monkey
     server = await asyncio.start_server(echo, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     loopback, loopback_port = await serve_loopback()
-    network = Network(Component("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
+    network = Network(Party("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
     runner = SelfCheckRunner(
         "h", "az1", network=network, clock=Clock(), ticker=LagTicker(), loopback_port=loopback_port,
         echoes={"az2": ("canary-az2", port), "az3": ("canary-az3", port)}, on_change=lambda: None,
@@ -84,7 +84,7 @@ async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.Monkey
 async def test_powered_off_machines_do_not_make_a_host_distrust_itself() -> None:
     """With two of three zones down, only the third canary can report that."""
     loopback, loopback_port = await serve_loopback()
-    network = Network(Component("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
+    network = Network(Party("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
     runner = SelfCheckRunner(
         "h", "az1", network=network, clock=Clock(), ticker=LagTicker(), loopback_port=loopback_port,
         echoes={"az2": ("192.0.2.2", 8091), "az3": ("192.0.2.3", 8091)}, on_change=lambda: None, peers=("az2", "az3"),

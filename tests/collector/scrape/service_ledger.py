@@ -3,7 +3,7 @@
 from typing import Any
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.server import ScrapeResult
 from collector.scrape.service_server import ServiceServer
 
@@ -17,7 +17,7 @@ class Ledger:
     def __init__(self, published_parts: tuple[str, ...] = (), **changes: Any) -> None:
         meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
         self.counters = ServiceCounters.model_validate(meaning)
-        self.parts = ServiceComponents(self.counters, published_parts)
+        self.parts = ServiceParts(self.counters, published_parts)
         self.server = ServiceServer(self.counters, TARGET, self.parts)
         self.at = 1000.0
         self.counts: Counts = {}

@@ -12,7 +12,7 @@ import pytest
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape import prometheus_server
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from fivenines.commands.checking.check_counters import check_counters
 from tests.collector.receivers import real
 from tests.collector.scrape.service_ledger import readings_of
@@ -63,9 +63,7 @@ async def test_summed_durations_are_exact_across_restarts_and_changing_pods(
         async with asyncio.timeout(60):
             while not await receiver.held("shop_build_info", 600):
                 await asyncio.sleep(0.1)
-        server = prometheus_server.PrometheusServer(
-            counters, target, ServiceComponents(counters), ["prometheus_replica"]
-        )
+        server = prometheus_server.PrometheusServer(counters, target, ServiceParts(counters), ["prometheus_replica"])
         failed, timed, slow = Counter(), Counter(), Counter()
         for at in range(start + 1, start + 152, 15):
             for source in (server, server.durations):

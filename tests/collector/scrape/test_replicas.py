@@ -9,7 +9,7 @@ import pytest
 from aiohttp import web
 
 from collector.config.scrape import ServiceCounters
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from collector.scrape.replicas import BURST_PAGES, INDISTINCT, STEADY_PAGES
 from collector.scrape.service_server import ServiceServer
 from fivenines.commands.checking.check_counters import check_counters
@@ -26,7 +26,7 @@ class Balancer:
 
     def __init__(self, *replicas, seed=None):
         counters = ServiceCounters(service="shop", total="shop_requests_total", bad='code=~"5.."')
-        self.server = ServiceServer(counters, TARGET, ServiceComponents(counters))
+        self.server = ServiceServer(counters, TARGET, ServiceParts(counters))
         self.at, self.counted, self.problem = 2000.0, Counter(), ""
         self.use(*replicas, seed=seed)
 

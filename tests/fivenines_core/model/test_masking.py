@@ -5,7 +5,7 @@ import string
 
 import pytest
 
-from collector.scrape.parts import ServiceComponents
+from collector.scrape.parts import ServiceParts
 from fivenines.config import ConfigError, parse
 from fivenines_core.model.masking import without_secrets
 
@@ -101,7 +101,7 @@ def test_scraped_servers_and_their_routes_are_named_without_tokens():
     names = {target.name for target in counters.targets}
     assert len(names) == 2
     assert all(name.startswith("api/a.example/***/metrics") for name in names)
-    assert ServiceComponents(counters).meaning_of(f'{{path="/v3/{KEY}"}}').part == "v3/***"
+    assert ServiceParts(counters).meaning_of(f'{{path="/v3/{KEY}"}}').part == "v3/***"
 
 
 @pytest.mark.parametrize(

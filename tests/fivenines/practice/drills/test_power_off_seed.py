@@ -2,8 +2,8 @@
 
 import pytest
 
-from canary.client.faults import Component
 from canary.client.faults import Fault as CanaryFault
+from canary.client.faults import Party
 from canary.client.network import Network
 from cluster.faults.fault import Fault
 from cluster.faults.injection import FaultSet
@@ -69,15 +69,15 @@ def test_a_canarys_drop_has_its_seed_too() -> None:
     class Paths:
         """One router behind every address."""
 
-        def component_at(self, _address: str) -> Component:
+        def party_at(self, _address: str) -> Party:
             """The router."""
-            return Component("az1-router-1", "az1", "router")
+            return Party("az1-router-1", "az1", "router")
 
     def lost(seed: int) -> list[bool]:
         fault = CanaryFault.model_validate(
             {"kind": "drop", "from": "az1-canary-1", "to": "az1-router-1", "probability": 0.5, "seed": seed}
         )
-        network = Network(Component("az1-canary-1", "az1", "canary"), {"f": fault}, Paths())  # type: ignore[arg-type]
+        network = Network(Party("az1-canary-1", "az1", "canary"), {"f": fault}, Paths())  # type: ignore[arg-type]
         return [network._effect("x", outbound=True).lost for _ in range(50)]
 
     assert lost(7) == lost(7)

@@ -20,8 +20,8 @@ from canary.self_check.selfcheck import SelfCheckRunner
 
 
 @dataclass(frozen=True, slots=True)
-class HostComponents:
-    """The components of one canary host.
+class HostContext:
+    """The shared objects of one canary host.
 
     * ``all_hosts``: every canary host of the region, including this one.
     * ``history``: this host's writes, against which its reads are checked.
