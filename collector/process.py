@@ -22,8 +22,8 @@ from collector.api.http import listening, load_access
 from collector.api.routes import CollectorApi
 from collector.api.totals_page import TotalsCollector
 from collector.bulk.wiring import BulkCounters
+from collector.clients.receivers import ClientReceivers
 from collector.config import CollectorConfig
-from collector.customers.receivers import CustomerReceivers
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import clear_removed_targets
 from collector.ledger.housekeeping import Housekeeper
@@ -46,7 +46,7 @@ Task = Callable[[], Coroutine[Any, Any, None]]
 class Collector:
     """The components of one collector, wired together.
 
-    ``history`` is the long-term Parquet store, or None if it is disabled. ``customers`` receives customers' own
+    ``history`` is the long-term Parquet store, or None if it is disabled. ``clients`` receives clients' own
     metrics, and ``counters`` receives bulk counters. ``tasks`` are the background loops that run beside the server.
     """
 
@@ -57,7 +57,7 @@ class Collector:
     history: "History | None"
     reader: LedgerReader
     confirmations: ConfirmationApi
-    customers: CustomerReceivers
+    clients: ClientReceivers
     counters: BulkCounters
     api: CollectorApi
     tasks: tuple[Task, ...]
@@ -120,7 +120,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
-    customers = CustomerReceivers(config, writer, registry, ledger, clock=clock)
+    clients = ClientReceivers(config, writer, registry, ledger, clock=clock)
     counters = BulkCounters(config, registry, clock)
     writer.status.on_commit = metrics.record_commit
     writer.status.on_stored.append(confirmations.on_stored)
@@ -129,7 +129,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         totals_collector.totals.set_published_parts(config.published_parts)
         writer.status.on_stored.append(totals_collector.record)
     targets, tasks = _build_scraping(config, ports, writer, metrics)
-    tasks += [counters.run, customers.run, reader.keep_parts_rolled_up]
+    tasks += [counters.run, clients.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
         from collector.jetstream.intake import JetStreamIntake
@@ -144,7 +144,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         reader=reader,
         metrics=metrics,
         registry=registry,
-        optional_routes=(partial(counters.add_routes, may_write=access.may_write), customers.add_routes),
+        optional_routes=(partial(counters.add_routes, may_write=access.may_write), clients.add_routes),
         confirmations=confirmations,
         targets=targets,
         access=access,
@@ -154,7 +154,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         clock=clock,
     )
     return Collector(
-        config, metrics, ledger, writer, history, reader, confirmations, customers, counters, api, tuple(tasks)
+        config, metrics, ledger, writer, history, reader, confirmations, clients, counters, api, tuple(tasks)
     )
 
 

@@ -223,7 +223,7 @@ AFTERMATH_SECONDS = 60.0
 AFTERMATH_SUSTAINED_SECONDS = 20.0
 """Such storage-layer failures become an incident of their own if they last this long."""
 
-CUSTOMER_VOTES = 3
+CLIENT_VOTES = 3
 """Failures that a customer must report to count as an observer of an incident.
 
 An incident with a single observer pages only if servers count failures too.

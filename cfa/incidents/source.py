@@ -13,7 +13,7 @@ class Source(StrEnum):
     TABLE_PROBES = "table_probes"
     """The probes of DynamoDB tables by canaries, the processes that send test requests."""
     COUNTERS = "counters"
-    """The failed or slow requests that servers and customers counted."""
+    """The failed or slow requests that servers and clients counted."""
     LOCATIONS = "locations"
     """The state of the canaries themselves, such as a location that has gone silent."""
     RULE = "rule"

@@ -1,7 +1,7 @@
 """List every service with its state and figures at one moment, sorted worst first (pure).
 
 The result backs ``GET /v1/services`` and the per-service metrics. A service's counts come from canary probes if it has
-any, and otherwise from the request counters of servers or customers. Its state comes from :mod:`cfa.services.states`.
+any, and otherwise from the request counters of servers or clients. Its state comes from :mod:`cfa.services.states`.
 
 There may be thousands of services, so the work is done on NumPy arrays. A service's ``number`` is its index in them, as
 assigned by :class:`cfa.services.catalogue.ServiceCatalogue`. Database tables that belong to no service are listed

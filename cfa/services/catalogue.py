@@ -6,7 +6,7 @@ them to service numbers:
 * ``of_node``: by scope, such as a service or a table. The index of scopes is called the cube.
 * ``of_path``: by probe path, the combination of host, endpoint, table and so on that a probe used.
 * ``of_cell``: by cell of the status matrix, a combination of zone, endpoint, operation and connection type.
-* ``of_subject``: by row of the request counters, which is one table as counted by servers or by customers.
+* ``of_subject``: by row of the request counters, which is one table as counted by servers or by clients.
 """
 
 from collections.abc import Collection, Sequence

@@ -7,7 +7,7 @@ A service is identified by its ``number`` in the catalogue, which also maps the 
 *scope* (or ``node``) is something whose probes are counted, such as a zone or an endpoint; the ``cube`` lists all
 scopes. A *path* is the host, endpoint, table and so on that a probe used, and counts towards several scopes. A *cell*
 of the status matrix is an endpoint and operation, probed from one zone. A *subject* is one table's request counters, as
-counted by servers or by customers.
+counted by servers or by clients.
 """
 
 from collections import defaultdict

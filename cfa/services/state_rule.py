@@ -59,7 +59,7 @@ class ServiceFacts:
     do_canaries_report: bool
     """True if any canary, a process that makes probes, has reported lately."""
     do_all_requests_fail: bool
-    """True if its servers or customers have counted requests lately, and none has succeeded."""
+    """True if its servers or clients have counted requests lately, and none has succeeded."""
     is_traffic_pending: bool
     """True if its requests have failed for half a minute, but not yet for long enough to raise an alert."""
     counts: RecentCounts

@@ -5,7 +5,7 @@ because there may be thousands.
 
 A service's ``number`` is its index in those arrays, as assigned by the catalogue. Counts are indexed by ``[window,
 service, GOOD or BAD]``, where the windows are rolling periods from five minutes (``SHORTEST``) to 30 days
-(``LONGEST``). Probes come from canaries, and request counters from servers or customers. Either kind of reporter may
+(``LONGEST``). Probes come from canaries, and request counters from servers or clients. Either kind of reporter may
 fall silent; for canaries, that means no report for ``BLIND_SECONDS``.
 """
 

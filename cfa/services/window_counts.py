@@ -41,7 +41,7 @@ def windows_view(counts: Counts) -> dict[str, WindowCounts]:
 def subject_counts(counter_set: "CounterSet") -> Counts:
     """Return good and bad request counts, reads plus writes, indexed by ``[window, subject]``.
 
-    A subject is one table as counted by one source: the servers or the customers.
+    A subject is one table as counted by one source: the servers or the clients.
     """
     tables = counter_set.tables
     by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
@@ -72,13 +72,13 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
 
 
 def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
-    """Return each service's request counts from servers, and those from customers."""
+    """Return each service's request counts from servers, and those from clients."""
     counts = subject_counts(counter_set)
     owners = np.array(catalogue.of_subject, np.int64)
     is_server = counter_set.table_index.is_server
     of_servers = _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
-    of_customers = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
-    return of_servers, of_customers
+    of_clients = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
+    return of_servers, of_clients
 
 
 def _has_counts(counts: Counts) -> NDArray[np.bool_]:

@@ -83,7 +83,7 @@ class VersionHistory:
     def ingest(self, entry: FeedEntry, at: float) -> None:
         """Count the request attempts in a feed entry.
 
-        Customers' requests are skipped because they carry no version. Extra probes sent to confirm a failure are
+        Clients' requests are skipped because they carry no version. Extra probes sent to confirm a failure are
         skipped because they are a biased sample.
         """
         if at - self._swept_at >= _SWEEP_SECONDS:

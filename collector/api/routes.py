@@ -1,6 +1,6 @@
 """The collector's HTTP application: accepts batches of results, and serves the feed and the ledger's data (shell).
 
-The feed is the ordered log of accepted batches that the alarm engine reads. The routes for bulk counters, customers'
+The feed is the ordered log of accepted batches that the alarm engine reads. The routes for bulk counters, clients'
 metrics, confirmation requests, totals and leases are mounted here too.
 """
 

@@ -1,1 +1,1 @@
-"""Receive request counts from customers' programs: AWS SDK monitoring, a botocore hook, OTLP and remote write."""
+"""Public import path for the botocore hook. The code is in :mod:`collector.clients`."""

@@ -1,6 +1,6 @@
 """The inputs and results of a ledger write, and the conversion of an input to a feed entry (pure).
 
-A submission is either a batch from a canary or customer, or the result of the collector's own scrape of servers. The
+A submission is either a batch from a canary or client, or the result of the collector's own scrape of servers. The
 feed is the ordered log of accepted submissions that the alarm engine reads.
 """
 
@@ -40,7 +40,7 @@ class ScrapeSubmission:
 
 @dataclass(frozen=True, slots=True)
 class LastPoint:
-    """The newest ingested data point of one of a customer's metrics, kept so that no request is counted twice.
+    """The newest ingested data point of one of a client's metrics, kept so that no request is counted twice.
 
     ``stream`` is a digest of the metric's name and labels. ``at_ns`` and ``start_ns`` are the point's timestamp and
     start time in nanoseconds.
@@ -53,8 +53,8 @@ class LastPoint:
 
 
 @dataclass(frozen=True, slots=True)
-class CustomerSubmission:
-    """A customer's batch with the last points of the metric streams it was counted from; both are stored atomically."""
+class ClientSubmission:
+    """A client's batch with the last points of the metric streams it was counted from; both are stored atomically."""
 
     batch: Batch
     streams: tuple[LastPoint, ...]
@@ -72,7 +72,7 @@ class Stored:
 
 
 Submission = Batch | ScrapeSubmission
-LedgerInput = Submission | CustomerSubmission
+LedgerInput = Submission | ClientSubmission
 WriteResult = Stored | Duplicate | RejectedError
 
 

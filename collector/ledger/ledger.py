@@ -329,7 +329,7 @@ class Ledger:
     def read_last_activity(self, outlet: str) -> LastActivity:
         """Return the time of the ledger's last write, and of each customer's last batch through one receiver.
 
-        ``outlet`` is the name of that receiver's :class:`collector.customers.batch_submitter.BatchSubmitter`.
+        ``outlet`` is the name of that receiver's :class:`collector.clients.batch_submitter.BatchSubmitter`.
         """
         query = "SELECT host, max(last_at) FROM senders WHERE boot GLOB ? GROUP BY host"
         return LastActivity(self.received_at, dict(self._database.execute(query, (f"{outlet}-*",)).fetchall()))

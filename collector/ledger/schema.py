@@ -70,7 +70,7 @@ SINCE_4: tuple[str, ...] = (
 SINCE_5: tuple[str, ...] = (
     # Added in schema 3 and never written to.
     "DROP TABLE parts",
-    # The last point of each metric stream that was counted (collector.customers.streams), written together with its counts.
+    # The last point of each metric stream that was counted (collector.clients.streams), written with its counts.
     "CREATE TABLE streams (stream BLOB PRIMARY KEY, at_ns INTEGER NOT NULL, start_ns INTEGER NOT NULL, counts TEXT NOT NULL) WITHOUT ROWID",
     "CREATE INDEX streams_at ON streams (at_ns)",
 )

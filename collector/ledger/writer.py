@@ -14,7 +14,7 @@ from typing import Any, TypeVar, cast
 
 from collector.ingest.batch import RejectedError
 from collector.ingest.submission import (
-    CustomerSubmission,
+    ClientSubmission,
     LedgerInput,
     ScrapeSubmission,
     Stored,
@@ -199,7 +199,7 @@ class LedgerWriter:
         self._thread.wake(newest)
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
-                submission = job.submission.batch if isinstance(job.submission, CustomerSubmission) else job.submission
+                submission = job.submission.batch if isinstance(job.submission, ClientSubmission) else job.submission
                 for listener in self.status.on_stored:
                     listener(result.batch or submission, self.status.received_at)
         self._thread.resolve(jobs, results, lambda error: not isinstance(error, RejectedError))

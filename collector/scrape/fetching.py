@@ -8,8 +8,8 @@ from collections.abc import Mapping
 import aiohttp
 from yarl import URL
 
+from collector.clients.payloads import RequestRejectedError, inflate
 from collector.config.scrape_access import ScrapeAccess
-from collector.customers.payloads import RequestRejectedError, inflate
 from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapedServer
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_secret, read_token

@@ -1,6 +1,6 @@
 """Scrape every configured server periodically, and write its request counts to the ledger (shell).
 
-The ledger is the collector's database. It holds the servers' own counts beside those from canaries and customers. A
+The ledger is the collector's database. It holds the servers' own counts beside those from canaries and clients. A
 server that does not respond is recorded as unobserved (neither good nor bad), not as healthy.
 """
 

@@ -16,7 +16,7 @@ import aiohttp
 import pyarrow as pa
 from aiohttp import web
 
-from collector.customers.remote_write import STALE
+from collector.clients.remote_write import STALE
 from tests.dashboards.peers import program
 from tests.ports import free_port
 

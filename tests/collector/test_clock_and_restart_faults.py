@@ -27,7 +27,7 @@ from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.bulk.frames import open_store, totals
-from tests.collector.customers.otlp_samples import a_request
+from tests.collector.clients.otlp_samples import a_request
 from tests.collector.samples import Client, make_series, running
 
 BEGIN = datetime(2026, 10, 24, 22, tzinfo=UTC).timestamp()

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
+from collector.clients.remote_write import CounterMapper, RemoteSample
+from collector.clients.streams import SECOND_NS, StreamPoint, StreamTracker, digest_of
 from collector.config.customers import CustomersConfig
-from collector.customers.remote_write import CounterMapper, RemoteSample
-from collector.customers.streams import SECOND_NS, StreamPoint, StreamTracker, digest_of
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.codec import Batch, decode_batch, encode_batch
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage

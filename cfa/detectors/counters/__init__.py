@@ -1,11 +1,11 @@
-"""The counter detector: finds failing tables and slow responses in the request counts of customers and servers.
+"""The counter detector: finds failing tables and slow responses in the request counts of clients and servers.
 
 All state is in NumPy arrays, so that it scales to a million tables. The modules share the terms below.
 
-A *vantage* is the source of the counts: customers or servers.
+A *vantage* is the source of the counts: clients or servers.
 
 A *subject* is one table or route as counted by one vantage, and it has a number. For example, the table ``orders``
-might be subject 3 as customers count it, and subject 8 as servers count it.
+might be subject 3 as clients count it, and subject 8 as servers count it.
 
 A *row* is a position in the arrays. Each subject has two rows, one for reads and one for writes; these are its two
 *sides*. The row number is ``2·subject + side``, so subject 3 has its reads in row 6 and its writes in row 7.

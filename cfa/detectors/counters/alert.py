@@ -39,7 +39,7 @@ MAX_ROWS_SAMPLED = 100
 class CounterAlert:
     """An ongoing failure of a set of table rows, with its incident once one has been opened.
 
-    * ``vantage``: the index of the source of the counts, customers or servers.
+    * ``vantage``: the index of the source of the counts, clients or servers.
     * ``kind``, ``scope``: the extent of the failure (table, group, tables or service), and the labels that name it.
     * ``since``: the estimated start. ``good`` and ``bad`` count the requests from then on.
     * ``failing_seconds``: the time from the start to the last failure.

@@ -1,6 +1,6 @@
 """Collect the request counts of all tables, sum them by group and service, and evaluate them every 10 s (pure).
 
-Both customers and servers count requests, and the source of a count is its *vantage*. A table gets a separate number,
+Both clients and servers count requests, and the source of a count is its *vantage*. A table gets a separate number,
 its *subject* number, for each vantage that counts it.
 
 The counts are held in arrays, in which each subject has two *rows*. For example, subject 3 has its reads in row 6 and

@@ -1,7 +1,7 @@
 """Build the details of an incident about failing tables: summary text, statistics and affected tables (pure).
 
 The input is an alert, which lists the failing rows. A row is one table's reads or writes, and ``row // 2`` is the
-table's index. The alert's vantage says who counted the requests: customers or servers.
+table's index. The alert's vantage says who counted the requests: clients or servers.
 """
 
 from collections.abc import Iterable

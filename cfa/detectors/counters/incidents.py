@@ -9,7 +9,7 @@ it.
 A failure is first tracked as an *alert*, and gets an incident once it has lasted long enough. The counts are evaluated
 every ten seconds, and one evaluation is a *tick*.
 
-Customers' counts and servers' counts are evaluated separately. The source of a count is its *vantage*, and a table has
+Clients' counts and servers' counts are evaluated separately. The source of a count is its *vantage*, and a table has
 a separate *subject* number for each vantage.
 
 Each subject has two *rows* in the count arrays. For example, subject 3 has its reads in row 6 and its writes in row 7,

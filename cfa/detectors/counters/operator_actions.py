@@ -50,7 +50,7 @@ class CounterTriage:
     def _explaining_ids(self, incident: Incident, at: float) -> Iterable[str]:
         """Return the ids of the paged incidents that explain ``incident``.
 
-        A canary incident can explain it. So can one from the servers' counts if it is from the customers', or vice versa.
+        A canary incident can explain it. So can one from the servers' counts if it is from the clients', or vice versa.
         """
         alert = self._incidents.alert_of(incident)
         other_ids = self._incidents.ids_of(1 - alert.vantage) if alert else set()

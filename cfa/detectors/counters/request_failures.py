@@ -1,6 +1,6 @@
-"""Detect failing tables from the request counts that customers and servers report (pure).
+"""Detect failing tables from the request counts that clients and servers report (pure).
 
-Canaries (our own probes) cover only one table, but customers and servers count requests to all of
+Canaries (our own probes) cover only one table, but clients and servers count requests to all of
 them. Those counts arrive on the collector's main feed, and the evaluator passes each entry to
 :class:`RequestFailureDetector`. The parts of services are counted too, for the API's rolling windows, but their
 failures open no incident here.
@@ -9,7 +9,7 @@ Two kinds of counts are ignored. The first is the counts of tables that canaries
 so such tables are left to the canary detector. The second is the counts from storage nodes, because the routers in
 front of them have already counted the same requests.
 
-The *vantage* of a count is who reported it: customers or servers. Each table has a separate *subject* number for each
+The *vantage* of a count is who reported it: clients or servers. Each table has a separate *subject* number for each
 vantage. Each subject has two *rows* in the count arrays: ``2·subject`` for reads and ``2·subject + 1`` for writes.
 Reads and writes are called *sides*.
 """
@@ -22,7 +22,7 @@ from typing import Any, ClassVar, TypedDict
 import msgspec
 import numpy as np
 
-from cfa.config.policy import CUSTOMER_VOTES, EPISODE_GAP_SECONDS
+from cfa.config.policy import CLIENT_VOTES, EPISODE_GAP_SECONDS
 from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
@@ -64,7 +64,7 @@ class FailureReports:
     """The hosts that report failures of one table's reads or writes.
 
     ``customers`` and ``trusted`` map each host to its number of failures. ``calls`` and ``calls_failed`` count
-    customers' SDK calls; a call includes all its retries.
+    clients' SDK calls; a call includes all its retries.
     """
 
     customers: dict[str, int] = field(default_factory=dict)
@@ -76,9 +76,9 @@ class FailureReports:
     """The time of the last failure."""
 
     @property
-    def is_one_customer(self) -> bool:
-        """True if the failures may be one customer's own fault: no trusted host and no second customer confirms them."""
-        return not self.trusted and sum(count >= CUSTOMER_VOTES for count in self.customers.values()) < 2
+    def is_one_client(self) -> bool:
+        """True if the failures may be one client's own fault: no trusted host and no second client confirms them."""
+        return not self.trusted and sum(count >= CLIENT_VOTES for count in self.customers.values()) < 2
 
 
 class _StoredTables(TypedDict):
@@ -124,13 +124,13 @@ class RequestFailureDetector:
         """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         self._attempt_reporters: set[tuple[str, str]] = set()
-        """The (customer, table) pairs for which the customer reports every single attempt.
+        """The (client, table) pairs for which the client reports every single attempt.
 
         Their counts of whole SDK calls are not added, because that would count the same requests twice.
         """
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Count a feed entry from a customer or server."""
+        """Count a feed entry from a client or server."""
         if entry.vantage is Vantage.CANARY:
             return
         for parts in entry.by_part:
@@ -245,7 +245,7 @@ class RequestFailureDetector:
             return replace(context, finding="masked_by_retries", text=text, ticket="masked_by_retries")
         return (
             replace(context, text="nobody else reports it", ticket=ONE_CUSTOMER_ALONE)
-            if reports.is_one_customer
+            if reports.is_one_client
             else context
         )
 

@@ -34,7 +34,7 @@ class TablesApi:
         return await self._respond(lambda counters: tables_view(counters, order, int(limit)))
 
     async def table(self, request: web.Request) -> web.Response:
-        """Show one table, once for each source (server or customer) that counts its requests."""
+        """Show one table, once for each source (server or client) that counts its requests."""
         name = request.match_info["name"]
 
         def view(counters: CounterSet) -> dict[str, object]:

@@ -1,7 +1,7 @@
 """Detect responses that are slower than their latency objective allows (pure).
 
 Slowness has its own objective and incidents, and does not affect availability. The latencies come from canaries, and
-from customers and servers that report request durations.
+from clients and servers that report request durations.
 
 A service gets one incident (:mod:`cfa.detectors.counters.slow_services`). Slow tables are grouped, and page, like failing
 ones.
@@ -150,7 +150,7 @@ class SlowResponseDetector(RequestFailureDetector):
         return AlertContext(
             hosts=hosts,
             finding="slow",
-            ticket=ONE_CUSTOMER_ALONE if reports.is_one_customer else "",
+            ticket=ONE_CUSTOMER_ALONE if reports.is_one_client else "",
             limit_ms=self._limit(table),
             examples=self._examples(alert),
         )

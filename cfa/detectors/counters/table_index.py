@@ -1,7 +1,7 @@
 """Assign array rows to tables, and hold each table's name, group and objective (pure).
 
 The collector sends counts for numbered series, and each series has labels such as table, operation and vantage. The
-vantage is who counted: customers or servers. The two are never added together, so a table gets a separate "subject"
+vantage is who counted: clients or servers. The two are never added together, so a table gets a separate "subject"
 number for each. Subject n owns row 2n for reads and row 2n + 1 for writes.
 
 Only series that count single attempts get a row, not those that count whole calls with their retries. Canary series are

@@ -1,6 +1,6 @@
 """Build the JSON for ``GET /v1/tables``: the rolling windows of tables, groups and the whole service (pure).
 
-A *vantage* is the source of the counts: customers or servers. Each table has a separate *subject* number for each
+A *vantage* is the source of the counts: clients or servers. Each table has a separate *subject* number for each
 vantage.
 
 Reads and writes, the two *sides*, are counted in separate *rows* of the count arrays. Subject n has row 2n for reads

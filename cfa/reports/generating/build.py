@@ -45,7 +45,7 @@ from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import sum_rows
 
-CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
+CLIENTS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
 """Reasons why counts from customers went missing. These are not missed probes, so they add no unobserved minutes."""
 MIN_OFF_SECONDS = 3_600
 """A shorter stretch without data may lie between two probes, and is not taken to mean that fivenines was off."""
@@ -339,13 +339,13 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
         has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[zone_and_endpoint[1]]
         observed = int(np.logical_and.reduce(list(probed.values())).sum()) if has_all_operations else 0
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
-        is_customers = not probed and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
+        is_clients = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
         yield CoverageLine(
             zone=zone_and_endpoint[0],
             endpoint=zone_and_endpoint[1],
             intervals=len(aggregator.starts),
             observed_intervals=observed,
-            unobserved_minutes=0 if is_customers else (len(aggregator.starts) - observed) * INTERVAL_SECONDS // 60,
+            unobserved_minutes=0 if is_clients else (len(aggregator.starts) - observed) * INTERVAL_SECONDS // 60,
             attempts=aggregator.attempts[zone_and_endpoint],
             unobserved=sum(reasons.values()),
             reasons=reasons,

@@ -20,8 +20,8 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from canary.dynamodb.signature import CONTENT_TYPE, Signer
-from collector.customers.recorder import Recorder
-from collector.customers.vocabulary import outcome_of
+from collector.clients.recorder import Recorder
+from collector.clients.vocabulary import outcome_of
 from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency

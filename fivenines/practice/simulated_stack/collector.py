@@ -17,8 +17,8 @@ from canary.reporting.confirmation_requests import RequestHandler
 from canary.reporting.transport import SendResult
 from cfa.feeds.port import FeedUnavailable
 from collector import process
+from collector.clients.csm_server import FLUSH_SECONDS
 from collector.config import CollectorConfig
-from collector.customers.csm_server import FLUSH_SECONDS
 from collector.ingest.batch import RejectedError
 from fivenines.practice.simulated_stack.fake_http import new_session
 from fivenines_core.wire.codec import decode_feed
@@ -82,12 +82,12 @@ class SimulatedCollector:
     def receive_sdk_event(self, datagram: bytes) -> None:
         """Ingest an SDK's monitoring event, or drop it while the collector is down."""
         if self._collector is not None:
-            self._collector.customers.csm.ingest(datagram, time.time())
+            self._collector.clients.csm.ingest(datagram, time.time())
 
     async def _flush_periodically(self, collector: process.Collector) -> None:
         while True:
             await asyncio.sleep(FLUSH_SECONDS)
-            await collector.customers.csm.flush()
+            await collector.clients.csm.flush()
 
     # --- canaries -----------------------------------------------------------------------------------------------------------
 

@@ -16,7 +16,7 @@ from cluster.zone.http import NotHere
 from fivenines.config import Config
 from fivenines.practice.demo.control import ControlError
 from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
-from fivenines.practice.simulated_stack.customers import SimulatedCustomers
+from fivenines.practice.simulated_stack.clients import SimulatedClients
 from fivenines.practice.simulated_stack.region import NetworkedRegion
 
 
@@ -55,11 +55,11 @@ class SimulatedControl:
         *,
         processes: ProcessControl,
         region: NetworkedRegion,
-        customers: SimulatedCustomers,
+        clients: SimulatedClients,
         canaries: dict[str, dict[str, CanaryFault]],
     ) -> None:
         self._config, self._topology = config, topology
-        self._processes, self._region, self._customers, self._canaries = processes, region, customers, canaries
+        self._processes, self._region, self._clients, self._canaries = processes, region, clients, canaries
         self._active: dict[str, InjectedFault] = {}
         self._ids = count(1)
 
@@ -111,7 +111,7 @@ class SimulatedControl:
         if process == "dns":
             self._region.dns.admin.installed[fault_id] = fault
         elif process == "traffic":
-            self._customers.add(fault_id, fault)
+            self._clients.add(fault_id, fault)
         elif process.startswith("canary-"):
             self._canaries[_zone_of_process(process)][fault_id] = CanaryFault.model_validate(fault.to_json())
         else:
@@ -121,7 +121,7 @@ class SimulatedControl:
         if process == "dns":
             del self._region.dns.admin.installed[fault_id]
         elif process == "traffic":
-            self._customers.remove(fault_id)
+            self._clients.remove(fault_id)
         elif process.startswith("canary-"):
             del self._canaries[_zone_of_process(process)][fault_id]
         elif fault.kind is not FaultKind.RESTART:

@@ -36,13 +36,13 @@ from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.drills.figures import MetricsByServer
 from fivenines.practice.drills.store_client import TIMEOUT_SECONDS, DrillStoreClient
 from fivenines.practice.simulated_stack.alarm_engine import SimulatedAlarmEngine
+from fivenines.practice.simulated_stack.clients import SimulatedClients
 from fivenines.practice.simulated_stack.collector import (
     SimulatedCollector,
     SimulatedConfirmationSource,
     SimulatedTransport,
 )
 from fivenines.practice.simulated_stack.control import SimulatedControl
-from fivenines.practice.simulated_stack.customers import SimulatedCustomers
 from fivenines.practice.simulated_stack.fake_http import new_session, serve_http
 from fivenines.practice.simulated_stack.region import NetworkedRegion
 from fivenines.practice.simulated_store.network import SimulatedNetwork
@@ -84,14 +84,14 @@ class SimulatedStack:
         self.config, self.topology = config, topology
         self.region = NetworkedRegion(seed, recorder, config.cluster, inter_region_network)
         self.collector = SimulatedCollector(config.collector, self.region.rng_for("collector"), self.region.note)
-        self.customers = SimulatedCustomers(config.traffic, self.collector.receive_sdk_event)
+        self.clients = SimulatedClients(config.traffic, self.collector.receive_sdk_event)
         self._canary_faults: dict[str, dict[str, CanaryFault]] = {zone: {} for zone in config.canary.zones}
         self.control = SimulatedControl(
             config,
             topology,
             processes=self,
             region=self.region,
-            customers=self.customers,
+            clients=self.clients,
             canaries=self._canary_faults,
         )
         self._mitigations = _SimulatedMitigations(topology, self.control, self.region)
@@ -105,7 +105,7 @@ class SimulatedStack:
         await self.region.start()
         for zone in self.config.canary.zones:
             self._start_canary(zone)
-        self._running["traffic"] = asyncio.create_task(self.customers.run())
+        self._running["traffic"] = asyncio.create_task(self.clients.run())
 
     async def stop(self) -> None:
         """Stop all components."""

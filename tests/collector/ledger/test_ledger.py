@@ -10,7 +10,7 @@ import pytest
 
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
-from collector.ingest.submission import CustomerSubmission, LastPoint, ScrapeSubmission, Stored
+from collector.ingest.submission import ClientSubmission, LastPoint, ScrapeSubmission, Stored
 from collector.ledger import columns, journal
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.housekeeping import delete_expired
@@ -280,14 +280,14 @@ def test_the_last_point_of_a_metric_stream_is_durable_with_its_counts_or_not_at_
 ) -> None:
     """A repeated batch changes no point, an older point replaces no newer one, and a silent stream is forgotten after a day."""
     old, new = LastPoint(b"a" * 16, 10**9, 0, (4,)), LastPoint(b"a" * 16, 2 * 10**9, 1, (9, 2**62))
-    assert ledger.apply([CustomerSubmission(make_batch(1, at=NOW), (new,))], at=NOW) == [Stored(1)]
-    assert ledger.apply([CustomerSubmission(make_batch(1, at=NOW), (LastPoint(b"b" * 16, 1, 0, (1,)),))], at=NOW) == [
+    assert ledger.apply([ClientSubmission(make_batch(1, at=NOW), (new,))], at=NOW) == [Stored(1)]
+    assert ledger.apply([ClientSubmission(make_batch(1, at=NOW), (LastPoint(b"b" * 16, 1, 0, (1,)),))], at=NOW) == [
         Duplicate()
     ]
     ledger.store_points([old])
     unstorable = LastPoint(b"c" * 16, 2**70, 0, (5,))
     with pytest.raises(OverflowError):
-        ledger.apply([CustomerSubmission(make_batch(2, at=NOW), (unstorable,))], at=NOW)
+        ledger.apply([ClientSubmission(make_batch(2, at=NOW), (unstorable,))], at=NOW)
     ledger.recover()
     ledger.close()
     again = Ledger(tmp_path)

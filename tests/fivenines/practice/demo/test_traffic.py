@@ -11,8 +11,8 @@ from collector.config.customers import CustomersConfig
 from fivenines.config import TrafficConfig
 from fivenines.practice.demo import traffic
 from fivenines.practice.demo.sdk_events import SdkMonitor
-from tests.collector.customers.endpoint import failing
-from tests.collector.customers.programs import ledger_of
+from tests.collector.clients.endpoint import failing
+from tests.collector.clients.programs import ledger_of
 from tests.collector.samples import running
 from tests.ports import free_port
 

@@ -17,12 +17,12 @@ from opentelemetry.sdk.metrics import Counter, Histogram, MeterProvider
 from opentelemetry.sdk.metrics.export import AggregationTemporality, PeriodicExportingMetricReader
 from opentelemetry.sdk.resources import Resource
 
+from collector.clients import otlp, otlp_protobuf, payloads
+from collector.clients.payloads import JSON, PROTOBUF, RequestRejectedError
 from collector.config import CollectorConfig
 from collector.config.customers import CustomersConfig
-from collector.customers import otlp, otlp_protobuf, payloads
-from collector.customers.payloads import JSON, PROTOBUF, RequestRejectedError
-from tests.collector.customers.otlp_samples import a_request
-from tests.collector.customers.programs import ledger_of
+from tests.collector.clients.otlp_samples import a_request
+from tests.collector.clients.programs import ledger_of
 from tests.collector.samples import Client, running
 
 DYNAMODB = {"rpc.system": "aws-api", "rpc.service": "DynamoDB"}
@@ -265,7 +265,7 @@ def test_a_partial_success_follows_the_protocol() -> None:
 
 def test_streams_are_bounded() -> None:
     """A stream beyond the bound is refused, not remembered."""
-    from collector.customers.streams import StreamPoint, StreamTracker
+    from collector.clients.streams import StreamPoint, StreamTracker
 
     streams = StreamTracker(2, born_ns=0)
     results = [streams.apply(StreamPoint(stream=n, source=0, at_ns=10, values=(1,), start_ns=5)) for n in range(3)]

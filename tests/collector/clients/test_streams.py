@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 
+from collector.clients import otlp
+from collector.clients.otlp import CUMULATIVE, DELTA, DataPoint, OtlpMetric
+from collector.clients.remote_write import START, CounterMapper, RemoteSample, read
+from collector.clients.streams import StreamTracker
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.customers import otlp
-from collector.customers.otlp import CUMULATIVE, DELTA, DataPoint, OtlpMetric
-from collector.customers.remote_write import START, CounterMapper, RemoteSample, read
-from collector.customers.streams import StreamTracker
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.latency_limit import buckets_within

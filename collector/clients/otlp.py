@@ -1,8 +1,8 @@
-"""Map the OTLP metrics of a customer's program to customer, table, operation and outcome (pure).
+"""Map the OTLP metrics of a client program to customer, table, operation and outcome (pure).
 
 The accepted metrics are the client durations of OpenTelemetry's semantic conventions and two fivenines counters; see
-``docs/dynamodb/customers.md``. Both decoders (:mod:`collector.customers.otlp_protobuf` and
-:mod:`collector.customers.otlp_json`) produce this module's :class:`OtlpMetric`.
+``docs/dynamodb/customers.md``. Both decoders (:mod:`collector.clients.otlp_protobuf` and
+:mod:`collector.clients.otlp_json`) produce this module's :class:`OtlpMetric`.
 """
 
 from bisect import bisect_right
@@ -10,11 +10,10 @@ from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
-from collector.config.customers import CustomersConfig
-from collector.customers import http_clients
-from collector.customers.counting import PointDimensions
-from collector.customers.streams import StreamPoint, Values
-from collector.customers.vocabulary import (
+from collector.clients import http_clients
+from collector.clients.counting import PointDimensions
+from collector.clients.streams import StreamPoint, Values
+from collector.clients.vocabulary import (
     operation_of_label,
     outcome_of,
     outcome_of_code,
@@ -22,6 +21,7 @@ from collector.customers.vocabulary import (
     parse_status,
     table_of,
 )
+from collector.config.customers import CustomersConfig
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.traffic import UNSPLIT
@@ -166,7 +166,7 @@ def duplicate_metrics(metrics: Iterable[OtlpMetric]) -> list[OtlpMetric]:
 
 
 def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
-    """Convert a data point to the form from which :mod:`collector.customers.streams` computes increases.
+    """Convert a data point to the form from which :mod:`collector.clients.streams` computes increases.
 
     A stream is one time series, identified by resource, scope, name and attributes. Replicas of a program may share all
     of these, so the start time is also part of a cumulative stream's identity.

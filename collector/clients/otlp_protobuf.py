@@ -5,8 +5,8 @@ The field numbers come from opentelemetry-proto, ``metrics/v1/metrics.proto``.
 
 from collections.abc import Iterator
 
-from collector.customers.otlp import NO_VALUE, POINTS_MAX, Attributes, DataPoint, OtlpMetric, Value, to_counts
-from collector.customers.protobuf import (
+from collector.clients.otlp import NO_VALUE, POINTS_MAX, Attributes, DataPoint, OtlpMetric, Value, to_counts
+from collector.clients.protobuf import (
     ProtobufError,
     double,
     fields,

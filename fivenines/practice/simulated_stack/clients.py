@@ -29,7 +29,7 @@ class _FakeUdpSocket:
         """Do nothing: there are no resources to release."""
 
 
-class SimulatedCustomers:
+class SimulatedClients:
     """Runs the sample applications as on the real stack. All send SDK monitoring events, which go to ``on_event``."""
 
     def __init__(self, config: TrafficConfig, on_event: Callable[[bytes], None]) -> None:

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from collector.clients import otlp, otlp_json
+from collector.clients.counting import PointDimensions
 from collector.config.customers import CustomersConfig
-from collector.customers import otlp, otlp_json
-from collector.customers.counting import PointDimensions
 
 
 @pytest.mark.parametrize(

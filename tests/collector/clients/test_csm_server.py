@@ -16,17 +16,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry
 
+from collector.clients import csm, csm_server
+from collector.clients.context import ReceiverContext
+from collector.clients.counting import MAX_FAILURE_DETAILS
+from collector.clients.csm import IgnoredError
+from collector.clients.csm_server import CsmServer
+from collector.clients.directory import OTHER, CustomerDirectory, CustomerIdentity, UnknownCustomerError
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
-from collector.customers import csm, csm_server
-from collector.customers.context import ReceiverContext
-from collector.customers.counting import MAX_FAILURE_DETAILS
-from collector.customers.csm import IgnoredError
-from collector.customers.csm_server import CsmServer
-from collector.customers.directory import OTHER, CustomerDirectory, CustomerIdentity, UnknownCustomerError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
 from fivenines_core.wire.observation import Outcome
-from tests.collector.customers.outlet import Outlet
+from tests.collector.clients.outlet import Outlet
 from tests.collector.samples import running
 from tests.ports import free_port
 

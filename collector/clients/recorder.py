@@ -1,9 +1,9 @@
-"""Count requests inside a customer's program, and post them to the collector every second from a thread (shell).
+"""Count requests inside a client program, and post them to the collector every second from a thread (shell).
 
 The recorder never raises into the program or blocks it: counting only holds a lock for microseconds. While the
 collector is unreachable, counts accumulate by second and :class:`CountKey`, up to a limit. Requests beyond the limit
 are reported as unobserved (neither good nor bad). The module is cheap to import, as it needs only the standard library
-and :mod:`collector.customers.vocabulary`.
+and :mod:`collector.clients.vocabulary`.
 """
 
 import atexit
@@ -19,7 +19,7 @@ import weakref
 from dataclasses import dataclass
 from typing import Any
 
-from collector.customers.vocabulary import bucket_of
+from collector.clients.vocabulary import bucket_of
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS

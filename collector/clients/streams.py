@@ -10,7 +10,7 @@ baseline for the next point. To help decide, streams are grouped by source, the 
 long-known source gains a new stream, that stream began at zero.
 
 Each stream's last point is stored in the ledger (the collector's database) in the same transaction as its counts
-(:class:`collector.ingest.submission.CustomerSubmission`), so a restarted collector resumes where it stopped.
+(:class:`collector.ingest.submission.ClientSubmission`), so a restarted collector resumes where it stopped.
 
 References: the OpenTelemetry metrics data model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir, "Configure
 high-availability deduplication".
@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import blake2b
 
-from collector.customers.report_times import ReportTimes
+from collector.clients.report_times import ReportTimes
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.series import seconds_covered
 

@@ -1,4 +1,4 @@
-"""Wire up the collector's receivers of customers' counts: SDK events, OTLP and remote write (shell)."""
+"""Wire up the collector's receivers of clients' counts: SDK events, OTLP and remote write (shell)."""
 
 import time
 from collections.abc import Callable, Iterable
@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
+from collector.clients.context import ReceiverContext
 from collector.config import CollectorConfig
-from collector.customers.context import ReceiverContext
 from collector.ingest.downtime import CSM
 from collector.ingest.submission import LastPoint
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 
 if TYPE_CHECKING:
-    from collector.customers.csm_server import CsmServer
-    from collector.customers.metric_receivers import MetricReceivers
+    from collector.clients.csm_server import CsmServer
+    from collector.clients.metric_receivers import MetricReceivers
 
 
-class CustomerReceivers:
+class ClientReceivers:
     """The UDP server for AWS SDK monitoring (CSM) events, and the HTTP endpoints for OTLP and remote write.
 
     The endpoints are added to the collector's token-protected HTTP server. ``ledger``, the collector's database,
@@ -48,8 +48,8 @@ class CustomerReceivers:
     @cached_property
     def csm(self) -> "CsmServer":
         """The server for SDK events."""
-        from collector.customers.batch_submitter import BatchSubmitter  # noqa: PLC0415
-        from collector.customers.csm_server import CsmServer  # noqa: PLC0415
+        from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415
+        from collector.clients.csm_server import CsmServer  # noqa: PLC0415
 
         submitter = BatchSubmitter(self._writer, CSM, clock=self._context.clock)
         return CsmServer(self._context, submitter, self._last_activity)
@@ -57,8 +57,8 @@ class CustomerReceivers:
     def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> "MetricReceivers":
         if self._metric_receivers is None:
             try:
-                from collector.customers.batch_submitter import BatchSubmitter  # noqa: PLC0415
-                from collector.customers.metric_receivers import MetricReceivers  # noqa: PLC0415
+                from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415
+                from collector.clients.metric_receivers import MetricReceivers  # noqa: PLC0415
             except OSError as error:  # out of files: senders retry after a 503, but not after a 500
                 raise StorageUnavailableError(f"nothing was stored, send it again: {error}") from error
             self._metric_receivers = MetricReceivers(

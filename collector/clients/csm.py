@@ -2,7 +2,7 @@
 
 With ``AWS_CSM_ENABLED=true`` an SDK sends a JSON object for each attempt (``ApiCallAttempt``) and one for each call
 (``ApiCall``). Source: ``botocore/monitoring.py``; other SDKs use the same names. An event names neither the table nor
-the read consistency: see :mod:`collector.customers.directory` and :func:`~collector.customers.vocabulary.operation_of`.
+the read consistency: see :mod:`collector.clients.directory` and :func:`~collector.clients.vocabulary.operation_of`.
 The access keys and session tokens in an event are not read.
 """
 
@@ -11,8 +11,8 @@ from math import isfinite
 
 import msgspec
 
-from collector.customers.directory import IgnoreReason
-from collector.customers.vocabulary import bucket_of, operation_of, outcome_of
+from collector.clients.directory import IgnoreReason
+from collector.clients.vocabulary import bucket_of, operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
 

@@ -1,4 +1,4 @@
-"""The state shared by all receivers of customers' counts: customer directory, Prometheus metrics and clock (shell)."""
+"""The state shared by all receivers of clients' counts: customer directory, Prometheus metrics and clock (shell)."""
 
 import time
 from collections.abc import Callable
@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
+from collector.clients.directory import CustomerDirectory, IgnoreReason
 from collector.config.customers import CustomersConfig
-from collector.customers.directory import CustomerDirectory, IgnoreReason
 from collector.ingest.batch import LATE_SECONDS
 
 
-class CustomerMetrics:
+class ClientMetrics:
     """Prometheus metrics about the receivers. ``csm`` stands for the AWS SDKs' client-side monitoring events."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
@@ -47,7 +47,7 @@ class ReceiverContext:
 
     config: CustomersConfig
     directory: CustomerDirectory
-    metrics: CustomerMetrics
+    metrics: ClientMetrics
     late_seconds: float = LATE_SECONDS
     clock: Callable[[], float] = time.time
 
@@ -61,4 +61,4 @@ class ReceiverContext:
         clock: Callable[[], float] = time.time,
     ) -> "ReceiverContext":
         """Create a context whose directory knows only the configured customers."""
-        return cls(config, CustomerDirectory(config), CustomerMetrics(registry), late_seconds, clock)
+        return cls(config, CustomerDirectory(config), ClientMetrics(registry), late_seconds, clock)

@@ -12,12 +12,12 @@ import pyarrow as pa
 import pytest
 from aiohttp import web
 
+from collector.clients.remote_write import STALE
 from collector.config import CollectorConfig
 from collector.config.customers import CounterRule, CustomerConfig, CustomersConfig
-from collector.customers.remote_write import STALE
 from collector.export import message
 from fivenines_core.wire.observation import Outcome
-from tests.collector.customers.programs import ledger_of
+from tests.collector.clients.programs import ledger_of
 from tests.collector.samples import Client, running
 from tests.dashboards.peers import prometheus
 

@@ -5,9 +5,9 @@ import time
 
 import pytest
 
+from collector.clients.http_clients import OLDER_METRIC, STABLE_METRIC, called_service, request_outcome
+from collector.clients.otlp import CUMULATIVE, DELTA
 from collector.config.customers import CustomersConfig
-from collector.customers.http_clients import OLDER_METRIC, STABLE_METRIC, called_service, request_outcome
-from collector.customers.otlp import CUMULATIVE, DELTA
 from tests.collector.samples import running
 from tests.collector.scrape.fake_server import entries_of
 

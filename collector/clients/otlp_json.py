@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from collector.customers.otlp import CUMULATIVE, DELTA, NO_VALUE, Attributes, DataPoint, OtlpMetric, Value, to_counts
+from collector.clients.otlp import CUMULATIVE, DELTA, NO_VALUE, Attributes, DataPoint, OtlpMetric, Value, to_counts
 
 
 class _AnyValue(msgspec.Struct, frozen=True, rename="camel"):
@@ -50,7 +50,7 @@ class _JsonDataPoint(msgspec.Struct, frozen=True, rename="camel"):
     flags: int = 0
 
     def to_data_point(self, *, is_sum: bool) -> DataPoint:
-        """Convert to a :class:`collector.customers.otlp.DataPoint`."""
+        """Convert to a :class:`collector.clients.otlp.DataPoint`."""
         value = self.as_int if self.as_int is not None else self.as_double
         values = to_counts(value) if is_sum else to_counts(self.count or 0, *self.bucket_counts)
         return DataPoint(

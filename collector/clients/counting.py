@@ -1,4 +1,4 @@
-"""Buffer customers' request counts, per series and second, until they are written to the ledger (pure).
+"""Buffer clients' request counts, per series and second, until they are written to the ledger (pure).
 
 The ledger is the collector's database. A series is one combination of customer, zone, table, operation, level and
 endpoint. The level says whether single attempts are counted, or calls including their retries. A reading holds the
@@ -8,7 +8,7 @@ counts of one series in one second.
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from collector.customers.directory import CustomerIdentity
+from collector.clients.directory import CustomerIdentity
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
@@ -49,8 +49,8 @@ class _SecondCounts:
     points: list[LastPoint] = field(default_factory=list)
 
 
-class CustomerBatch(NamedTuple):
-    """One customer's counts, to be written in one transaction.
+class ClientBatch(NamedTuple):
+    """One client's counts, to be written in one transaction.
 
     ``unobserved`` counts requests with an unknown outcome. ``points`` holds the latest value of each cumulative metric
     from which the counts were computed.
@@ -63,10 +63,10 @@ class CustomerBatch(NamedTuple):
     points: tuple[LastPoint, ...] = ()
 
 
-def customer_series(
+def client_series(
     customer: CustomerIdentity, operation: OperationClass, level: Level, endpoint: str | None = None
 ) -> Series:
-    """Return the ledger series for a customer's counts."""
+    """Return the ledger series for a client's counts."""
     return Series(
         vantage=Vantage.CUSTOMER,
         host=customer.name,
@@ -139,7 +139,7 @@ class CountBuffer:
     def __len__(self) -> int:
         return len(self._counts_by_second)
 
-    def drain(self) -> list[CustomerBatch]:
+    def drain(self) -> list[ClientBatch]:
         """Return all buffered counts as batches, and clear the buffer."""
         by_customer: dict[tuple[str, str], list[tuple[Series, int, _SecondCounts]]] = {}
         for (series, at), entry in self._counts_by_second.items():
@@ -152,7 +152,7 @@ class CountBuffer:
         ]
 
 
-def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series, int, _SecondCounts]]) -> CustomerBatch:
+def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series, int, _SecondCounts]]) -> ClientBatch:
     readings = tuple(
         Reading(
             series=series,
@@ -176,6 +176,6 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
         for series, at, entry in counted
         if entry.unknown_outcomes
     )
-    return CustomerBatch(
+    return ClientBatch(
         *customer_and_zone, readings, unobserved, tuple(point for _, _, entry in counted for point in entry.points)
     )

@@ -4,8 +4,8 @@ import zlib
 from collections.abc import Iterator
 from email.message import Message
 
-from collector.customers import otlp, otlp_json, otlp_protobuf, remote_write
-from collector.customers.protobuf import varint
+from collector.clients import otlp, otlp_json, otlp_protobuf, remote_write
+from collector.clients.protobuf import varint
 
 INFLATED_BYTES_MAX = 16 * 1024 * 1024
 JSON_BYTES_MAX = 1024 * 1024

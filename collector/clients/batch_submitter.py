@@ -1,4 +1,4 @@
-"""Write customers' request counts to the ledger, the collector's database, as numbered batches (shell).
+"""Write clients' request counts to the ledger, the collector's database, as numbered batches (shell).
 
 A batch is identified by the customer, a random id of this process run (``boot``) and a sequence number.
 """
@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 
 from collector.ingest.batch import RejectedError
-from collector.ingest.submission import CustomerSubmission, LastPoint
+from collector.ingest.submission import ClientSubmission, LastPoint
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
 from fivenines_core.wire.codec import Batch
@@ -72,7 +72,7 @@ class BatchSubmitter:
             unobserved=unobserved,
         )
         try:
-            result = await self._writer.submit(CustomerSubmission(batch, points) if points else batch)
+            result = await self._writer.submit(ClientSubmission(batch, points) if points else batch)
         except BaseException:
             self._reusable_sequences.setdefault(customer, []).append(number)
             raise

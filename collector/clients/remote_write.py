@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import isfinite
 
+from collector.clients.counting import PointDimensions
+from collector.clients.protobuf import ProtobufError, double, fields, message, signed, text
+from collector.clients.streams import StreamPoint
+from collector.clients.vocabulary import operation_of_label, outcome_of, outcome_of_code, parse_status, table_of
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.customers.counting import PointDimensions
-from collector.customers.protobuf import ProtobufError, double, fields, message, signed, text
-from collector.customers.streams import StreamPoint
-from collector.customers.vocabulary import operation_of_label, outcome_of, outcome_of_code, parse_status, table_of
 from fivenines_core.wire.observation import Level, Outcome
 
 SERIES_MAX = 50_000
@@ -142,7 +142,7 @@ class CounterMapper:
             )
 
     def to_stream_point(self, labels: Labels, sample: RemoteSample) -> StreamPoint | str:
-        """Convert a sample to the form from which :mod:`collector.customers.streams` computes increases.
+        """Convert a sample to the form from which :mod:`collector.clients.streams` computes increases.
 
         If the sample cannot be counted, return the reason instead: ``stale`` or ``not_a_count``.
         """

@@ -1,8 +1,8 @@
 """Classify SDK requests: API names as operation classes, and statuses and errors as outcomes (pure).
 
-For example, ``PutItem`` is a write, and HTTP 503 is a server fault. A customer's request can be invalid, so a 4xx
+For example, ``PutItem`` is a write, and HTTP 503 is a server fault. A client's request can be invalid, so a 4xx
 counts as a customer fault and is excluded from availability. The database's own servers count it the same way. This
-module runs inside customers' programs, so it needs only the standard library.
+module runs inside client programs, so it needs only the standard library.
 
 Sources: ``botocore/retryhandler.py`` and ``retries/standard.py`` (throttling codes, transient exceptions), and the
 DynamoDB API reference (operations, "Common Error Types").

@@ -12,13 +12,13 @@ import socket
 import struct
 import sys
 
+from collector.clients import csm
+from collector.clients.batch_submitter import BatchSubmitter
+from collector.clients.context import ReceiverContext
+from collector.clients.counting import ClientBatch, CountBuffer, client_series
+from collector.clients.csm import IgnoredError, SdkEvent
+from collector.clients.directory import OTHER, IgnoreReason, UnknownCustomerError
 from collector.config.customers import CustomersConfig
-from collector.customers import csm
-from collector.customers.batch_submitter import BatchSubmitter
-from collector.customers.context import ReceiverContext
-from collector.customers.counting import CountBuffer, CustomerBatch, customer_series
-from collector.customers.csm import IgnoredError, SdkEvent
-from collector.customers.directory import OTHER, IgnoreReason, UnknownCustomerError
 from collector.ingest.batch import RejectedError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ledger.writer import BusyError, StorageUnavailableError
@@ -57,7 +57,7 @@ class CsmServer:
         self._buffer = CountBuffer()
         self._series_cache: dict[tuple[str, OperationClass, Level, str], Series] = {}
         self._event_counts = dict.fromkeys(Level, 0)
-        self._pending: list[CustomerBatch] = []
+        self._pending: list[ClientBatch] = []
         self._details_dropped_reported = 0
         self._dropped_reported = 0
         self._lost_by_reason: dict[str, int] = {}
@@ -132,7 +132,7 @@ class CsmServer:
         """Return the series for an event's dimensions, and cache it."""
         client_id, operation, level, host = key
         customer = self._context.directory.resolve_client_id(client_id)
-        series = customer_series(customer, operation, level, self._endpoint(host))
+        series = client_series(customer, operation, level, self._endpoint(host))
         if OTHER not in (customer.name, customer.table):  # not cached, so that every overflow is counted
             if len(self._series_cache) >= SERIES_MAX:
                 self._series_cache.clear()
@@ -164,7 +164,7 @@ class CsmServer:
         ] + self._pending
         self._metrics.overflowed.set(self._context.directory.overflowed)
 
-    async def _submit(self, batch: CustomerBatch) -> bool:
+    async def _submit(self, batch: ClientBatch) -> bool:
         """Write one batch, with any downtime or lost events to report. Return False if the batch must be retried."""
         customer, zone, readings, *_ = batch
         downtime = unobserved = self._downtime.pop_unobserved(customer, self._context.clock())
@@ -184,7 +184,7 @@ class CsmServer:
             self._lost_by_reason = {}
         return True
 
-    def _loss_batch(self) -> CustomerBatch | None:
+    def _loss_batch(self) -> ClientBatch | None:
         """Return a batch with one empty reading to carry the counts of lost events, or None if none were lost."""
         if not self._lost_by_reason:
             return None
@@ -196,7 +196,7 @@ class CsmServer:
             table="",
             level=Level.ATTEMPT,
         )
-        return CustomerBatch(RECEIVER, "", (Reading(series=series, at=int(self._context.clock()), counts={}),))
+        return ClientBatch(RECEIVER, "", (Reading(series=series, at=int(self._context.clock()), counts={}),))
 
     def _enforce_pending_limit(self) -> None:
         """Drop the oldest pending batches beyond ``PENDING_MAX``, and update the metrics of dropped data."""

@@ -10,12 +10,12 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
+from collector.clients.botocore_hook import request_table, watch
+from collector.clients.recorder import BUFFER_ENTRIES_MAX, CountKey, Recorder
 from collector.config import CollectorConfig
-from collector.customers.botocore_hook import request_table, watch
-from collector.customers.recorder import BUFFER_ENTRIES_MAX, CountKey, Recorder
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
-from tests.collector.customers.endpoint import failing
-from tests.collector.customers.programs import PLAN, ledger_of, run_program
+from tests.collector.clients.endpoint import failing
+from tests.collector.clients.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running
 from tests.ports import free_port
 

@@ -6,7 +6,7 @@ older ones by default.
 
 from collections.abc import Mapping
 
-from collector.customers.vocabulary import outcome_of_error, parse_status
+from collector.clients.vocabulary import outcome_of_error, parse_status
 from fivenines_core.wire.observation import Outcome
 
 STABLE_METRIC = "http.client.request.duration"

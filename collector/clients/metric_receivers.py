@@ -1,4 +1,4 @@
-"""The HTTP endpoints that receive customers' OTLP metrics and Prometheus remote write (shell).
+"""The HTTP endpoints that receive clients' OTLP metrics and Prometheus remote write (shell).
 
 A stream is one metric with one set of labels, and a point is its value at one time. The increase from point to point is
 counted as requests, and written to the ledger (the collector's database) before the response is sent.
@@ -16,13 +16,13 @@ from dataclasses import replace
 
 from aiohttp import web
 
-from collector.customers import otlp, otlp_protobuf, payloads, remote_write
-from collector.customers.batch_submitter import BatchSubmitter
-from collector.customers.context import ReceiverContext
-from collector.customers.counting import CountBuffer, CustomerBatch, PointDimensions, customer_series
-from collector.customers.directory import CustomerIdentity, UnknownCustomerError
-from collector.customers.payloads import JSON, PROTOBUF, RequestRejectedError, Series
-from collector.customers.streams import StreamPoint, StreamTracker, Values
+from collector.clients import otlp, otlp_protobuf, payloads, remote_write
+from collector.clients.batch_submitter import BatchSubmitter
+from collector.clients.context import ReceiverContext
+from collector.clients.counting import ClientBatch, CountBuffer, PointDimensions, client_series
+from collector.clients.directory import CustomerIdentity, UnknownCustomerError
+from collector.clients.payloads import JSON, PROTOBUF, RequestRejectedError, Series
+from collector.clients.streams import StreamPoint, StreamTracker, Values
 from collector.ingest.batch import FUTURE_SECONDS, STATUS, RejectedError, RejectionReason
 from collector.ingest.body import BodyReader
 from collector.ingest.shape import COUNT_MAX
@@ -59,7 +59,7 @@ class MetricReceivers:
         self._counter_mapper = remote_write.CounterMapper(self._config)
         self._streams = StreamTracker(self._config.streams_max, born_ns=int(started_at * 1e9), known=known)
         self._buffer = CountBuffer()
-        self._pending: list[CustomerBatch] = []
+        self._pending: list[ClientBatch] = []
         self._lock = asyncio.Lock()
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
         self._body_reader = BodyReader(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
@@ -169,7 +169,7 @@ class MetricReceivers:
         except UnknownCustomerError as unknown:
             return str(unknown)
         series, at = (
-            customer_series(customer, dimensions.operation, dimensions.level, dimensions.endpoint),
+            client_series(customer, dimensions.operation, dimensions.level, dimensions.endpoint),
             point.at_ns // 10**9,
         )
         if increase[0] and dimensions.outcome is None:

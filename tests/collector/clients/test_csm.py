@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
+from collector.clients import csm
+from collector.clients.csm import IgnoredError
+from collector.clients.directory import IgnoreReason
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
-from collector.customers import csm
-from collector.customers.csm import IgnoredError
-from collector.customers.directory import IgnoreReason
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
-from tests.collector.customers.endpoint import failing
-from tests.collector.customers.programs import PLAN, ledger_of, run_program
+from tests.collector.clients.endpoint import failing
+from tests.collector.clients.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running
 from tests.ports import free_port
 

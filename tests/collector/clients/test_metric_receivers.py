@@ -8,11 +8,11 @@ import pytest
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
+from collector.clients.context import ReceiverContext
+from collector.clients.metric_receivers import MetricReceivers
 from collector.config.customers import CustomersConfig
-from collector.customers.context import ReceiverContext
-from collector.customers.metric_receivers import MetricReceivers
-from tests.collector.customers.otlp_samples import a_request
-from tests.collector.customers.outlet import Outlet
+from tests.collector.clients.otlp_samples import a_request
+from tests.collector.clients.outlet import Outlet
 
 
 @pytest.fixture
