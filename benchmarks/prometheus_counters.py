@@ -17,7 +17,7 @@ import aiohttp
 from benchmarks.figures import Result
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape.parts import ServiceParts
-from collector.scrape.prometheus_server import PrometheusServer
+from collector.scrape.prometheus_reader import PrometheusReader
 from tests.collector.receivers import real
 from tests.collector.stored_samples import StoredSeries, scrape_at, store
 
@@ -54,17 +54,17 @@ async def _measure(folder: Path) -> float:
         counters = ServiceCounters(
             service="shop", total="shop_requests_total", bad='code=~"5.."', part="route", duration="shop_seconds"
         )
-        server = PrometheusServer(counters, target, ServiceParts(counters))
+        reader = PrometheusReader(counters, target, ServiceParts(counters))
         counted: Counter[str] = Counter()
         cpu_seconds = 0.0
         for second in range(BASELINE_SECONDS, END_SECONDS + 1, SCRAPE_SECONDS):
             began = time.process_time()
-            results = [await scrape_at(source, session, start + second) for source in (server, server.durations)]
+            results = [await scrape_at(source, session, start + second) for source in (reader, reader.durations)]
             if second > END_SECONDS - MEASURED_SECONDS:
                 cpu_seconds += time.process_time() - began
                 for reading in (parts.total() for result in results for parts in result.by_part):
                     counted.update(requests=sum(reading.counts.values()), durations=sum(reading.latency))
-        assert server.limits.interval_seconds == SCRAPE_SECONDS, "the collector would query at another pace"
+        assert reader.limits.interval_seconds == SCRAPE_SECONDS, "the collector would query at another pace"
         per_code = PODS * ROUTES * MEASURED_SECONDS
         assert counted == {"requests": per_code * len(CODES), "durations": per_code}, counted
         return cpu_seconds / MEASURED_SECONDS

@@ -20,7 +20,7 @@ MAX_BODY_BYTES = 64 * 1024
 MAX_FAULTS = 1000
 
 
-class AdminServer:
+class AdminListener:
     """The admin endpoints: readiness for the supervisor, metrics for Prometheus, and fault injection for drills.
 
     ``/echo`` returns the current time. Canaries call it to test their own network and clock.

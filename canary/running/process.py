@@ -22,7 +22,7 @@ from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.metrics import Metrics
 from canary.reporting.own_report import build_report
 from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
-from canary.running.admin import AdminServer
+from canary.running.admin import AdminListener
 from canary.running.host import Surroundings
 from canary.running.live_config import LiveConfig
 from canary.running.usable_checks import RETRY_SECONDS, usable_checks
@@ -46,7 +46,7 @@ class Ports:
 
     build_transport: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
     confirmations: Callable[[CanaryConfig, Secret], Sequence[ConfirmationSource]] = confirmation_sources
-    serve: Callable[[AdminServer, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = AdminServer.run
+    serve: Callable[[AdminListener, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = AdminListener.run
     faults: dict[str, Fault] = field(default_factory=dict)
 
 
@@ -97,7 +97,7 @@ async def run(
         )
         with contextlib.closing(Zone(config, zone, surroundings)) as running:
             names, listening = frozenset(host.host.name for host in running.hosts), asyncio.Event()
-            admin = AdminServer(
+            admin = AdminListener(
                 ports.faults,
                 names,
                 metrics,

@@ -13,8 +13,8 @@ from typing import Literal
 from cfa.alerts.alert import MAX_EXAMPLES, Alert, AlertState
 from cfa.alerts.alert_figures import AlertFigures
 from cfa.alerts.summary import examples_of, headline, how_it_fails, summary, total_counts, typical_failure
-from cfa.detectors.servers.finding import FailureBreakdown, classify_failure
-from cfa.detectors.servers.server_view import side_of
+from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure
+from cfa.detectors.diagnosis.server_view import side_of
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.recovery_reasons import BLIP, RECOVERED
 from cfa.incidents.source import Source

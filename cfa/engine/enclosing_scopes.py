@@ -10,7 +10,7 @@ A path names the canary host, the endpoint, the router and the storage node of a
 
 from collections.abc import Mapping
 
-from cfa.detectors.servers.server_view import ServersView
+from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.incidents.silence import expand_scope
 from cfa.statistics.cube import AttemptPath, Cube
 from fivenines_core.model.subject import service_of

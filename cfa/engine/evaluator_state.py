@@ -23,11 +23,11 @@ from cfa.config.policy import (
     PageThresholds,
 )
 from cfa.detectors.checks.detector import CheckDetector
+from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
+from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.rules.detector import RuleDetector
-from cfa.detectors.servers.request_outcomes import RequestOutcomes
-from cfa.detectors.servers.server_view import ServersView
 from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.enclosing_scopes import EnclosingScopes
 from cfa.incidents.evidence import Evidence, Suspect, TotalFailure

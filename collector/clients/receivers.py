@@ -16,7 +16,7 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 
 if TYPE_CHECKING:
-    from collector.clients.csm_server import CsmServer
+    from collector.clients.csm_listener import CsmListener
     from collector.clients.metric_receivers import MetricReceivers
 
 
@@ -46,13 +46,13 @@ class ClientReceivers:
             self._load_metric_receivers(known)
 
     @cached_property
-    def csm(self) -> "CsmServer":
+    def csm(self) -> "CsmListener":
         """The server for SDK events."""
         from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415
-        from collector.clients.csm_server import CsmServer  # noqa: PLC0415
+        from collector.clients.csm_listener import CsmListener  # noqa: PLC0415
 
         submitter = BatchSubmitter(self._writer, CSM, clock=self._context.clock)
-        return CsmServer(self._context, submitter, self._last_activity)
+        return CsmListener(self._context, submitter, self._last_activity)
 
     def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> "MetricReceivers":
         if self._metric_receivers is None:

@@ -10,7 +10,7 @@ from yarl import URL
 
 from collector.clients.payloads import RequestRejectedError, inflate
 from collector.config.scrape_access import ScrapeAccess
-from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapedServer
+from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeReader
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_secret, read_token
 
@@ -27,9 +27,9 @@ class ScrapeError(Exception):
         self.problem = problem
 
 
-async def fetch(server: ScrapedServer, session: aiohttp.ClientSession) -> tuple[str, str]:
+async def fetch(reader: ScrapeReader, session: aiohttp.ClientSession) -> tuple[str, str]:
     """Return the response's text and its Date header. Raises :class:`ScrapeError`."""
-    return await fetch_url(server.url, server.headers, server.target.access, session, server.limits)
+    return await fetch_url(reader.url, reader.headers, reader.target.access, session, reader.limits)
 
 
 async def fetch_url(

@@ -6,15 +6,15 @@ from contextlib import suppress
 import aiohttp
 
 from collector.scrape.fetching import ScrapeError, fetch
+from collector.scrape.reader import ScrapeReader, ScrapeResult
 from collector.scrape.replicas import BURST_PAGES
-from collector.scrape.server import ScrapedServer, ScrapeResult
 
 BURST_SECONDS_MAX = 5.0
 
 
-async def read_confirmed(server: ScrapedServer, text: str, at: float, session: aiohttp.ClientSession) -> ScrapeResult:
+async def read_confirmed(reader: ScrapeReader, text: str, at: float, session: aiohttp.ClientSession) -> ScrapeResult:
     """Return the result for a response. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
-    result = server.read(text, at)
+    result = reader.read(text, at)
     if result.confirm is None:
         return result
     texts = []
@@ -22,5 +22,5 @@ async def read_confirmed(server: ScrapedServer, text: str, at: float, session: a
         async with asyncio.timeout(BURST_SECONDS_MAX):
             for _ in range(BURST_PAGES - 1):
                 with suppress(ScrapeError):  # one broken replica must not keep the others from being counted
-                    texts.append((await fetch(server, session))[0])
+                    texts.append((await fetch(reader, session))[0])
     return result.confirm(texts)

@@ -23,12 +23,12 @@ from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.parts import ServiceParts
-from collector.scrape.prometheus_server import PrometheusServer
+from collector.scrape.prometheus_reader import PrometheusReader
+from collector.scrape.reader import ScrapeReader, ScrapeResult
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
-from collector.scrape.server import ScrapedServer, ScrapeResult
-from collector.scrape.service_server import ServiceServer
-from collector.scrape.store_server import StoreServer
+from collector.scrape.service_reader import ServiceReader
+from collector.scrape.store_reader import StoreReader
 from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.troubles import TROUBLES
@@ -70,26 +70,26 @@ class Scraper:
         self._gaps = ScrapeGaps()
         parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
-        self._servers: list[ScrapedServer] = [*map(StoreServer, config.scraped)]
+        self._readers: list[ScrapeReader] = [*map(StoreReader, config.scraped)]
         sources: dict[str, str] = {}
         for counters, parts in zip(config.service_counters, parts_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
                 sources[target.name] = service_component(counters.service, counters.counted_by)
                 if counters.source == "prometheus":
-                    server = PrometheusServer(counters, target, parts, config.customers.replica_labels)
-                    self._servers += [server, server.durations]
+                    reader = PrometheusReader(counters, target, parts, config.customers.replica_labels)
+                    self._readers += [reader, reader.durations]
                 else:
-                    self._servers.append(ServiceServer(counters, target, parts))
+                    self._readers.append(ServiceReader(counters, target, parts))
         self._unreadable = UnreadableServices(sources, TROUBLES)
 
     def states(self) -> list[TargetState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
-        names = [server.target.name for server in self._servers]
+        names = [reader.target.name for reader in self._readers]
         return [self._states[name] for name in names if name in self._states]
 
     async def run(self) -> None:
         """Scrape until cancelled."""
-        if not self._servers:
+        if not self._readers:
             return
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
         connector = tcp_connector(limit=0, keepalive_timeout=60)
@@ -100,29 +100,29 @@ class Scraper:
             ) as session,
             asyncio.TaskGroup() as group,
         ):
-            for i, server in enumerate(self._servers):
-                phase = self._config.scrape_interval_seconds * i / len(self._servers)
-                group.create_task(self._scrape_periodically(server, session, phase))
+            for i, reader in enumerate(self._readers):
+                phase = self._config.scrape_interval_seconds * i / len(self._readers)
+                group.create_task(self._scrape_periodically(reader, session, phase))
             group.create_task(self._report_periodically())
 
-    async def _scrape_periodically(self, server: ScrapedServer, session: aiohttp.ClientSession, phase: float) -> None:
+    async def _scrape_periodically(self, reader: ScrapeReader, session: aiohttp.ClientSession, phase: float) -> None:
         loop = asyncio.get_running_loop()
         due = loop.time() + phase
         while True:
             await asyncio.sleep(max(0.0, due - loop.time()))
             try:
-                if server.url:
-                    await self._scrape(server, session)
+                if reader.url:
+                    await self._scrape(reader, session)
             except Exception:
-                logger.exception("scrape of %s failed", server.target.name)
-                self._unreadable.record(server.target.name, "internal_error", loop.time())
+                logger.exception("scrape of %s failed", reader.target.name)
+                self._unreadable.record(reader.target.name, "internal_error", loop.time())
             # Stay on the time grid. Scrapes missed because of a slow response are skipped, not made up in a burst.
-            interval = max(self._config.scrape_interval_seconds, server.limits.interval_seconds)
+            interval = max(self._config.scrape_interval_seconds, reader.limits.interval_seconds)
             due += interval * max(1, -(-(loop.time() - due) // interval))
 
-    async def _scrape(self, server: ScrapedServer, session: aiohttp.ClientSession) -> None:
-        result, at = await self._fetch_and_parse(server, session)
-        target = server.target
+    async def _scrape(self, reader: ScrapeReader, session: aiohttp.ClientSession) -> None:
+        result, at = await self._fetch_and_parse(reader, session)
+        target = reader.target
         self._unreadable.record(target.name, result.problem, asyncio.get_running_loop().time())
         if result.problem:
             self._gaps.record(target, result.problem, at)
@@ -149,15 +149,15 @@ class Scraper:
                 self._states.pop(target.name)  # so that the next scrape reports the change again
 
     async def _fetch_and_parse(
-        self, server: ScrapedServer, session: aiohttp.ClientSession
+        self, reader: ScrapeReader, session: aiohttp.ClientSession
     ) -> tuple[ScrapeResult, float]:
         """Return the result of scraping a server, and its time."""
         try:
-            text, date = await fetch(server, session)
+            text, date = await fetch(reader, session)
             at = self._clock()
-            if self._is_frozen(server.target.name, date, at):
+            if self._is_frozen(reader.target.name, date, at):
                 return ScrapeResult(problem="stale_page"), at
-            return await read_confirmed(server, text, at, session), at
+            return await read_confirmed(reader, text, at, session), at
         except ScrapeError as failure:
             return ScrapeResult(problem=failure.problem, detail=str(failure)), self._clock()
         except NotMetricsError as error:

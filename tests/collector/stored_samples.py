@@ -7,7 +7,7 @@ import aiohttp
 import pyarrow as pa
 
 from collector.scrape.fetching import fetch_url
-from collector.scrape.server import ScrapedServer, ScrapeResult
+from collector.scrape.reader import ScrapeReader, ScrapeResult
 from tests.collector.receivers import RealReceiver, VictoriaMetrics
 
 StoredSeries = tuple[Mapping[str, str], Mapping[int, float]]
@@ -42,7 +42,7 @@ async def store(receiver: RealReceiver, session: aiohttp.ClientSession, series: 
             pass
 
 
-async def scrape_at(server: ScrapedServer, session: aiohttp.ClientSession, at: int) -> ScrapeResult:
+async def scrape_at(server: ScrapeReader, session: aiohttp.ClientSession, at: int) -> ScrapeResult:
     """Scrape the server as of the time ``at``, and commit the result."""
     if not server.url:
         return ScrapeResult()

@@ -10,8 +10,8 @@ import pytest
 from canary.client.path import PathMap
 from cfa.statistics.cube import path_of
 from collector.scrape.parts import ServiceParts
-from collector.scrape.prometheus_server import PrometheusServer
-from collector.scrape.service_server import ServiceServer
+from collector.scrape.prometheus_reader import PrometheusReader
+from collector.scrape.service_reader import ServiceReader
 from fivenines.config import ConfigError, parse
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
@@ -38,7 +38,7 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     """What the last page adds, by version."""
     text = f"services: {{shop: {{counters: {{total: r_total, bad: 'code=\"500\"', {settings}}}}}}}"
     (counters,) = parse(text, "file").collector.service_counters
-    kind = PrometheusServer if counters.source == "prometheus" else ServiceServer
+    kind = PrometheusReader if counters.source == "prometheus" else ServiceReader
     server = kind(counters, counters.targets[0], ServiceParts(counters))
     for at, page in enumerate(pages):
         reported = server.read(page, at)

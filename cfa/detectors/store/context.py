@@ -20,8 +20,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
-from cfa.detectors.servers.request_outcomes import RequestOutcomes
-from cfa.detectors.servers.server_view import ServersView
+from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
+from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.detectors.store.scan import ScopeScan
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube

@@ -12,8 +12,8 @@ import msgspec
 import numpy as np
 
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
-from cfa.detectors.servers.finding import FailureBreakdown, classify_failure, describe_outcomes
-from cfa.detectors.servers.server_view import failures_reaching_servers, is_unanswered, side_of
+from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure, describe_outcomes
+from cfa.detectors.diagnosis.server_view import failures_reaching_servers, is_unanswered, side_of
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.context import EvaluationContext
 from cfa.detectors.store.scan import scope_mask

@@ -23,8 +23,8 @@ from cfa.config.policy import (
     STABLE_PAGE_SECONDS,
     PageThresholds,
 )
-from cfa.detectors.servers.request_outcomes import RequestOutcomes
-from cfa.detectors.servers.server_view import REMEMBERED_SECONDS, ServersView
+from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
+from cfa.detectors.diagnosis.server_view import REMEMBERED_SECONDS, ServersView
 from cfa.detectors.store.affected_tables import may_be_located
 from cfa.detectors.store.alert import ProbeAlert
 from cfa.detectors.store.candidates import CandidateScope

@@ -20,10 +20,10 @@ from collector.scrape.fetching import ScrapeError, fetch
 from collector.scrape.latency import histogram_problem, unit_ms
 from collector.scrape.metrics_page import bound_of, list_counters
 from collector.scrape.parts import ServiceParts
-from collector.scrape.prometheus_server import PrometheusSurvey
+from collector.scrape.prometheus_reader import PrometheusSurvey
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
-from collector.scrape.service_server import ServiceServer
+from collector.scrape.service_reader import ServiceReader
 from fivenines_core.io.http_client import http_session
 from fivenines_core.wire.observation import Outcome
 
@@ -61,7 +61,7 @@ async def _check_server(
     counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession, slow_ms: float | None
 ) -> CounterCheckResult:
     name, components = target.name, ServiceParts(counters)
-    server = (PrometheusSurvey if counters.source == "prometheus" else ServiceServer)(counters, target, components)
+    server = (PrometheusSurvey if counters.source == "prometheus" else ServiceReader)(counters, target, components)
     try:
         text, _ = await fetch(server, session)
         is_page = counters.source == "page"
@@ -97,7 +97,7 @@ async def _check_server(
 
 
 def _check_histogram(
-    counters: ServiceCounters, server: ServiceServer, text: str, slow_ms: float | None
+    counters: ServiceCounters, server: ServiceReader, text: str, slow_ms: float | None
 ) -> tuple[str, str]:
     """Return a description of the duration histogram or of its problem, and the problem's code or ""."""
     if not counters.duration or not server.labels(text):

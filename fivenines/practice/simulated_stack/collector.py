@@ -17,7 +17,7 @@ from canary.reporting.confirmation_requests import RequestHandler
 from canary.reporting.transport import SendResult
 from cfa.feeds.port import FeedUnavailable
 from collector import process
-from collector.clients.csm_server import FLUSH_SECONDS
+from collector.clients.csm_listener import FLUSH_SECONDS
 from collector.config import CollectorConfig
 from collector.ingest.batch import RejectedError
 from fivenines.practice.simulated_stack.fake_http import new_session

@@ -18,7 +18,7 @@ from canary.config import CanaryConfig
 from canary.reporting.spool import Spool
 from canary.reporting.transport_setup import ResultTransport
 from canary.running import process as canary
-from canary.running.admin import AdminServer
+from canary.running.admin import AdminListener
 from canary.schedule.plan import Host
 from cfa.config.mitigation import Hook
 from cfa.deployments.mitigation.hooks import HookFailed, Verb
@@ -191,7 +191,7 @@ class SimulatedStack:
             yield DrillStoreClient(http, ACCESS_KEY_ID, secret, self.config.cluster.region)
 
 
-async def _serve_echo(_admin: AdminServer, host: str, port: int, listening: Callable[[], None]) -> None:
+async def _serve_echo(_admin: AdminListener, host: str, port: int, listening: Callable[[], None]) -> None:
     """Serve only a canary's echo endpoint, which other canaries probe.
 
     This replaces the canary's aiohttp server, because aiohttp would leak every server that a simulation starts.

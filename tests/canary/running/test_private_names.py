@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry
 
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
-from canary.running.admin import AdminServer
+from canary.running.admin import AdminListener
 from tests.cfa.shell_world import running
 from tests.ports import free_port
 
@@ -20,7 +20,7 @@ async def test_names_need_a_token_if_the_console_is_private(tmp_path, path, is_p
     metrics = Metrics(CollectorRegistry())
     metrics.freshness.labels("payroll", "east").set(1)
     config = CanaryConfig(admin_token_file=tmp_path / "token")
-    server = AdminServer({}, frozenset(), metrics, config, lambda: "payroll: no keys", is_private=lambda: is_private)
+    server = AdminListener({}, frozenset(), metrics, config, lambda: "payroll: no keys", is_private=lambda: is_private)
     port, started = free_port(), asyncio.Event()
     async with running(server.run("127.0.0.1", port, started.set)):
         await asyncio.wait_for(started.wait(), 60)

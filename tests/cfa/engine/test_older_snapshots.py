@@ -14,8 +14,8 @@ from cfa.engine.evaluator import Evaluator
 from cfa.state.older_notifications import decode_notification
 from cfa.statistics.count_policy import VANISHED_SECONDS
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.detectors.rules.archive_samples import archive_entry
-from tests.cfa.detectors.servers.customer_calls import calls
 from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import messages, older_message, with_kinds
 from tests.cfa.service_world import feed

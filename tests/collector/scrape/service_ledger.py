@@ -4,8 +4,8 @@ from typing import Any
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape.parts import ServiceParts
-from collector.scrape.server import ScrapeResult
-from collector.scrape.service_server import ServiceServer
+from collector.scrape.reader import ScrapeResult
+from collector.scrape.service_reader import ServiceReader
 
 TARGET = ScrapeTarget(name="shop/10.0.1.5:9090", zone="az1", role="server", url="http://10.0.1.5:9090/metrics")
 Counts = dict[str, dict[str, int]]
@@ -18,14 +18,14 @@ class Ledger:
         meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
         self.counters = ServiceCounters.model_validate(meaning)
         self.parts = ServiceParts(self.counters, published_parts)
-        self.server = ServiceServer(self.counters, TARGET, self.parts)
+        self.reader = ServiceReader(self.counters, TARGET, self.parts)
         self.at = 1000.0
         self.counts: Counts = {}
 
     def read(self, text: str, *, is_written: bool = True) -> ScrapeResult:
         """Read the next response, and add up its counts once they are written."""
         self.at += 2
-        result = self.server.read(text, self.at)
+        result = self.reader.read(text, self.at)
         if is_written:
             result.commit()
             for reading in readings_of(result):

@@ -11,7 +11,7 @@ import pytest
 
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.scrape import prometheus_server
+from collector.scrape import prometheus_reader
 from collector.scrape.parts import ServiceParts
 from fivenines.commands.checking.check_counters import check_counters
 from tests.collector.receivers import real
@@ -51,7 +51,7 @@ def samples(start: int) -> Iterator[StoredSeries]:
 async def test_summed_durations_are_exact_across_restarts_and_changing_pods(
     kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(prometheus_server, "RAW_DURATIONS_SERIES_MAX", 0)
+    monkeypatch.setattr(prometheus_reader, "RAW_DURATIONS_SERIES_MAX", 0)
     async with real(kind, tmp_path) as receiver, aiohttp.ClientSession(auto_decompress=False) as session:
         start = int(time.time()) - 151
         target = ScrapeTarget(name="shop/prometheus", zone="", role="server", url=f"{receiver.base}?dedup=true")
@@ -63,10 +63,10 @@ async def test_summed_durations_are_exact_across_restarts_and_changing_pods(
         async with asyncio.timeout(60):
             while not await receiver.held("shop_build_info", 600):
                 await asyncio.sleep(0.1)
-        server = prometheus_server.PrometheusServer(counters, target, ServiceParts(counters), ["prometheus_replica"])
+        reader = prometheus_reader.PrometheusReader(counters, target, ServiceParts(counters), ["prometheus_replica"])
         failed, timed, slow = Counter(), Counter(), Counter()
         for at in range(start + 1, start + 152, 15):
-            for source in (server, server.durations):
+            for source in (reader, reader.durations):
                 result = await scrape_at(source, session, at)
                 assert not result.problem
                 for reading in readings_of(result):

@@ -11,7 +11,7 @@ from aiohttp import web
 from collector.config.scrape import ServiceCounters
 from collector.scrape.parts import ServiceParts
 from collector.scrape.replicas import BURST_PAGES, INDISTINCT, STEADY_PAGES
-from collector.scrape.service_server import ServiceServer
+from collector.scrape.service_reader import ServiceReader
 from fivenines.commands.checking.check_counters import check_counters
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.troubles import TroubleKind
@@ -26,7 +26,7 @@ class Balancer:
 
     def __init__(self, *replicas, seed=None):
         counters = ServiceCounters(service="shop", total="shop_requests_total", bad='code=~"5.."')
-        self.server = ServiceServer(counters, TARGET, ServiceParts(counters))
+        self.reader = ServiceReader(counters, TARGET, ServiceParts(counters))
         self.at, self.counted, self.problem = 2000.0, Counter(), ""
         self.use(*replicas, seed=seed)
 
@@ -39,7 +39,7 @@ class Balancer:
         """Scrape, and return the good and bad requests counted so far."""
         for _ in range(times):
             self.at += 2
-            result = self.server.read(next(self.turns).page(), self.at)
+            result = self.reader.read(next(self.turns).page(), self.at)
             if result.confirm:
                 result = result.confirm([replica.page() for replica in islice(self.turns, BURST_PAGES - 1)])
             result.commit()

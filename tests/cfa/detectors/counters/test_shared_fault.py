@@ -10,7 +10,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import FeedEntry
-from tests.cfa.detectors.servers.customer_calls import calls
+from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.world import START, World, endpoint_write_errors
 
 pytestmark = pytest.mark.slow

@@ -16,11 +16,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry
 
-from collector.clients import csm, csm_server
+from collector.clients import csm, csm_listener
 from collector.clients.context import ReceiverContext
 from collector.clients.counting import MAX_FAILURE_DETAILS
 from collector.clients.csm import IgnoredError
-from collector.clients.csm_server import CsmServer
+from collector.clients.csm_listener import CsmListener
 from collector.clients.directory import OTHER, CustomerDirectory, CustomerIdentity, UnknownCustomerError
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
@@ -31,18 +31,18 @@ from tests.collector.samples import running
 from tests.ports import free_port
 
 
-def server_of(outlet: Outlet, **changes: Any) -> CsmServer:
+def listener_of(outlet: Outlet, **changes: Any) -> CsmListener:
     config = CustomersConfig(**{"csm_port": free_port(), **changes})
-    return CsmServer(ReceiverContext.of(config, CollectorRegistry()), outlet)  # type: ignore[arg-type]
+    return CsmListener(ReceiverContext.of(config, CollectorRegistry()), outlet)  # type: ignore[arg-type]
 
 
 @contextlib.asynccontextmanager
-async def listening(server: CsmServer) -> AsyncIterator[int]:
-    task = asyncio.create_task(server.run())
-    while server.port is None:
+async def listening(listener: CsmListener) -> AsyncIterator[int]:
+    task = asyncio.create_task(listener.run())
+    while listener.port is None:
         await asyncio.sleep(0.01)
     try:
-        yield server.port
+        yield listener.port
     finally:
         task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
@@ -64,7 +64,7 @@ def send(port: int, datagram: bytes, times: int) -> None:
 async def test_kernel_drops_are_reported_as_unobserved() -> None:
     """Counted and dropped events together are all that were sent."""
     outlet = Outlet()
-    async with listening(server_of(outlet, csm_buffer_bytes=8192)) as port:
+    async with listening(listener_of(outlet, csm_buffer_bytes=8192)) as port:
         send(port, event(), 500)  # the loop is kept busy by this very call, so the buffer overflows
         await asyncio.sleep(1.5)
     assert outlet.unobserved > 0
@@ -100,7 +100,7 @@ async def test_counts_wait_while_the_ledger_cannot_be_written() -> None:
     """Nothing is lost or counted twice when a write fails and later succeeds."""
     outlet = Outlet()
     outlet.is_broken = True
-    async with listening(server_of(outlet)) as port:
+    async with listening(listener_of(outlet)) as port:
         send(port, event(), 20)
         await asyncio.sleep(1.3)
         assert outlet.taken == []
@@ -112,11 +112,11 @@ async def test_counts_wait_while_the_ledger_cannot_be_written() -> None:
 async def test_counts_that_wait_too_long_are_dropped_and_reported_as_unobserved(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(csm_server, "PENDING_MAX", 2)
-    monkeypatch.setattr(csm_server, "FLUSH_SECONDS", 0.05)
+    monkeypatch.setattr(csm_listener, "PENDING_MAX", 2)
+    monkeypatch.setattr(csm_listener, "FLUSH_SECONDS", 0.05)
     outlet = Outlet()
     outlet.is_broken = True
-    async with listening(server_of(outlet)) as port:
+    async with listening(listener_of(outlet)) as port:
         for _ in range(6):
             send(port, event(), 3)
             await asyncio.sleep(0.1)
@@ -129,7 +129,7 @@ async def test_counts_that_wait_too_long_are_dropped_and_reported_as_unobserved(
 async def test_customers_and_failures_are_bounded() -> None:
     """Customers beyond the bound are 'other'; failures beyond the bound are counted, not kept."""
     outlet = Outlet()
-    async with listening(server_of(outlet, customers_max=2)) as port:
+    async with listening(listener_of(outlet, customers_max=2)) as port:
         for name in ("a", "b", "c", "d"):
             send(port, event(name, status=500), 1)
         send(port, event("a", status=500), MAX_FAILURE_DETAILS + 50)

@@ -9,7 +9,7 @@ import pytest
 
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.prometheus_query import query_url
-from collector.scrape.prometheus_server import PrometheusServer, PrometheusSurvey
+from collector.scrape.prometheus_reader import PrometheusReader, PrometheusSurvey
 from fivenines_core.wire.latency_limit import buckets_within
 from tests.collector.scrape.service_ledger import TARGET, Ledger, readings_of
 
@@ -29,7 +29,7 @@ def response(*result: dict[str, Any], **more: Any) -> str:
 
 def through_prometheus(**changes: Any) -> Ledger:
     ledger = Ledger(source="prometheus", **changes)
-    ledger.server = PrometheusServer(ledger.counters, TARGET, ledger.parts, ["prometheus_replica"])
+    ledger.reader = PrometheusReader(ledger.counters, TARGET, ledger.parts, ["prometheus_replica"])
     return ledger
 
 
@@ -133,7 +133,7 @@ def test_a_histogram_waits_for_its_late_buckets() -> None:
     ledger = through_prometheus(duration="shop_request_seconds")
     before, after = {85: 5, 100: 5}, {85: 5, 100: 5, 115: 8}
     ledger.read(response(series(before)))
-    assert "shop_request_seconds_bucket" in ledger.server.url
+    assert "shop_request_seconds_bucket" in ledger.reader.url
     (early,) = readings_of(ledger.read(response(series(after), bucket("0.02", before), bucket("+Inf", after))))
     (late,) = readings_of(ledger.read(response(series(after), bucket("0.02", after), bucket("+Inf", after))))
     assert (early.latency, late.counts, sum(late.latency), late.latency[-1]) == ((), {}, 3, 0)
@@ -151,7 +151,7 @@ def test_failures_wait_for_the_build_info_of_their_scrape() -> None:
 
 def test_names_may_have_dots() -> None:
     ledger = through_prometheus(total='{"http.requests", "k8s.app"="shop"}', bad='http.code=~"5.."', part="http.route")
-    (query,) = parse_qs(urlsplit(ledger.server.url).query)["query"]
+    (query,) = parse_qs(urlsplit(ledger.reader.url).query)["query"]
     assert query == r'{__name__=~"http\\.requests|http\\.requests_total","k8s.app"="shop"}[2m]'
     labels = {"__name__": "http.requests", "http.code": "503", "http.route": "/b"}
     ledger.read(response(series({100: 1}, **labels)))
@@ -241,7 +241,7 @@ def test_pods_with_different_bounds_make_no_request_slow() -> None:
 
     summed = {"0.3": 40, "0.5": 30, "1.2": 40, "2": 30, "+Inf": 70}
     sums = [{"metric": {"route": "/a", "code": "200", "le": le}, "value": [130, str(n)]} for le, n in summed.items()]
-    assert not readings_of(ledger.server.durations.read(response(*sums), 130))
+    assert not readings_of(ledger.reader.durations.read(response(*sums), 130))
 
 
 def test_a_histogram_without_classic_buckets_is_reported_while_requests_count() -> None:

@@ -10,13 +10,13 @@ from functools import partial
 from collector.config.scrape import ScrapeTarget
 from collector.scrape import deltas, exposition
 from collector.scrape.exposition import ScrapedPage
-from collector.scrape.server import PAGE_LIMITS, ScrapeResult
+from collector.scrape.reader import PAGE_LIMITS, ScrapeResult
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading, Series
 
 
-class StoreServer:
-    """A scrape target in the bundled store. It keeps the last stored page, and a cache of each sample's series."""
+class StoreReader:
+    """Reads a server of the bundled store. It keeps the last stored page, and a cache of each sample's series."""
 
     limits = PAGE_LIMITS
 

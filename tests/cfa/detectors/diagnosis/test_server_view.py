@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.detectors.servers.server_view import ServersView, side_of
+from cfa.detectors.diagnosis.server_view import ServersView, side_of
 from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState

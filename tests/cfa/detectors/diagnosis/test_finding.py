@@ -3,15 +3,15 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.servers.finding import FailureBreakdown, classify_failure, describe_outcomes
-from cfa.detectors.servers.request_outcomes import RequestOutcomes
+from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure, describe_outcomes
+from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.statistics.attempts import FailedAttempt
 from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.observation import Level, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, RequestFate
-from tests.cfa.detectors.servers.customer_calls import calls
+from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.on_call import messages, with_kinds
 from tests.cfa.world import FAULTS, START, Answer, World
 

@@ -1,4 +1,4 @@
-"""The interface between the scraper and each kind of server, and the result of one scrape (pure)."""
+"""The interface between the scraper and each kind of reader, and the result of one scrape (pure)."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -50,8 +50,8 @@ class FetchLimits:
 PAGE_LIMITS = FetchLimits()
 
 
-class ScrapedServer(Protocol):
-    """One scrape target, with the baseline of its counters."""
+class ScrapeReader(Protocol):
+    """The reader of one scrape target, with the baseline of its counters."""
 
     target: ScrapeTarget
 

@@ -19,6 +19,7 @@ from collector.scrape.observers import Observers
 from collector.scrape.parts import ServiceParts
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries, parse_response
+from collector.scrape.reader import FetchLimits, ScrapeResult
 from collector.scrape.series_tracker import (
     REPLICA_SKEW_SECONDS,
     Increase,
@@ -28,8 +29,7 @@ from collector.scrape.series_tracker import (
     histogram_tracks,
     process_of,
 )
-from collector.scrape.server import FetchLimits, ScrapeResult
-from collector.scrape.service_server import Sampling, ServiceServer
+from collector.scrape.service_reader import Sampling, ServiceReader
 from fivenines_core.wire.series import PartReadings, seconds_covered
 
 RAW_DURATIONS_SERIES_MAX = 500
@@ -53,8 +53,8 @@ _Builds = Mapping[tuple[str | None, ...], list[tuple[float, str]]]
 """The time and version of each process's build-info samples, oldest first."""
 
 
-class PrometheusServer:
-    """A Prometheus server as a scrape target, which turns the samples of a service's counters into ledger readings."""
+class PrometheusReader:
+    """The reader of a Prometheus server, which turns the samples of a service's counters into ledger readings."""
 
     headers = _HEADERS
 
@@ -67,7 +67,7 @@ class PrometheusServer:
     ) -> None:
         self.target, self.limits = target, _LIMITS
         self._config = counters
-        self._service = ServiceServer(counters, target, parts)
+        self._service = ServiceReader(counters, target, parts)
         self._tracker = SeriesTracker(replica_labels)
         self._observers = Observers(counters.counted_by, target)
         self._labels = _meaningful_labels(counters)
@@ -159,7 +159,7 @@ class SummedDurations:
     limits = replace(_LIMITS, interval_seconds=WINDOW_SECONDS / 3)
 
     def __init__(
-        self, counters: ServiceCounters, service: ServiceServer, tracker: SeriesTracker, replica_labels: Collection[str]
+        self, counters: ServiceCounters, service: ServiceReader, tracker: SeriesTracker, replica_labels: Collection[str]
     ) -> None:
         self.target = service.target.model_copy(update={"name": f"{service.target.name}/durations"})
         self._config, self._service, self._tracker, self._replica_labels = counters, service, tracker, replica_labels
@@ -205,7 +205,7 @@ class SummedDurations:
         return ScrapeResult(by_part=readings, warning=histogram_problem(self._config, bounds), commit=commit)
 
 
-class PrometheusSurvey(ServiceServer):
+class PrometheusSurvey(ServiceReader):
     """Reads the latest values from Prometheus once, to check the settings."""
 
     limits = _LIMITS

@@ -42,11 +42,11 @@ _MEMINFO = struct.Struct("9I")
 _DROPS = 8
 
 
-class CsmServer:
-    """The UDP server for SDK events."""
+class CsmListener:
+    """The UDP listener for SDK events."""
 
     def __init__(self, context: ReceiverContext, submitter: BatchSubmitter, before: LastActivity | None = None) -> None:
-        """Create the server. ``before`` lists the customers that sent events before the last restart, and until when."""
+        """Create the listener. ``before`` lists the customers that sent events before the restart, and until when."""
         self._context = context
         self._config = context.config
         self._metrics = context.metrics

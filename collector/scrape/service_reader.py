@@ -21,8 +21,8 @@ from collector.scrape.metrics_page import PageReader, bound_of, without_bound
 from collector.scrape.observers import Observer
 from collector.scrape.parts import ServiceParts
 from collector.scrape.processes import ProcessSnapshot
+from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeResult
 from collector.scrape.replicas import INDISTINCT, Replicas
-from collector.scrape.server import PAGE_LIMITS, FetchLimits, ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
@@ -40,14 +40,14 @@ class Sampling(NamedTuple):
     covered_seconds: int
 
 
-class ServiceServer:
-    """A scrape target of a user's service, which turns its counters into ledger readings."""
+class ServiceReader:
+    """The reader of one server of a user's service, which turns its counters into ledger readings."""
 
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, parts: ServiceParts) -> None:
         self.target = target
         self.observer = Observer(target.name, target.zone)
         self._config, self._parts = counters, parts
-        self._reader = PageReader(counters)
+        self._page_reader = PageReader(counters)
         self._replicas = Replicas()
         self._versions = VersionLimiter()
 
@@ -96,7 +96,7 @@ class ServiceServer:
                 "several processes respond, with the same process_start_time_seconds, none, or one that keeps changing"
             )
             return ScrapeResult(problem=INDISTINCT, detail=detail, commit=commit)
-        if not process.counters and not self._reader.is_idle(text):
+        if not process.counters and not self._page_reader.is_idle(text):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
         if process.counters and (missing := self.missing_labels(process.counters)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
@@ -161,7 +161,7 @@ class ServiceServer:
 
     def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
-        return [self._reader.read(text)]
+        return [self._page_reader.read(text)]
 
     def missing_labels(self, samples: Collection[str]) -> list[str]:
         """Return the labels that are needed to identify parts or failures but that no sample has."""
