@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from cfa.statistics.spans import Stretch
 from cfa.uptime.record import RecordedOutage
 from collector.ledger import columns
@@ -89,6 +89,6 @@ def write_state(state: Path, services: list[str], tenants: int, starts: range) -
         for number, at in enumerate(starts):
             bodies = packed(OUTAGE_SHARE, at) if at in outage_starts(starts) else usual[number % len(usual)]
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
-    with StateStore(state / "cfa" / "cfa.sqlite") as store:
+    with EngineDatabase(state / "cfa" / "cfa.sqlite") as engine_database:
         outages = tuple(outage for service in services for outage in outages_of(service, starts))
-        store.apply(Commit(outages=outages), starts.stop)
+        engine_database.apply(Commit(outages=outages), starts.stop)

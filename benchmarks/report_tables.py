@@ -22,7 +22,7 @@ from collector import process
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, make_keys
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
 
 TABLES = 100_000
@@ -31,18 +31,18 @@ SHAPE = {"vantage": "customer", "host": "lb", "zone": "az1", "operation": "write
 
 def write(folder: Path, week: Period, tables: int) -> None:
     """A week of counters, sealed by the collector's own code; ``truth.npy`` gets each table's requests and failures."""
-    store, dice = CounterStore(folder / "counters", AdmissionLimits()), np.random.default_rng(5)
-    names = store.admission.dictionary
+    storage, dice = CounterStorage(folder / "counters", AdmissionLimits()), np.random.default_rng(5)
+    names = storage.admission.dictionary
     shape = names.shapes.intern([tuple(SHAPE.get(name) for name in DIMENSIONS)])
     names.register(make_keys(np.array(names.tables.intern(f"table-{n:06}" for n in range(tables))), np.array(shape)))
     load, truth = dice.integers(20, 2000, tables), np.zeros((2, tables), dtype=np.int64)
     for start in week.starts_until(week.end):
         good, bad = load + dice.integers(0, 8, tables), np.zeros(tables, dtype=np.int64)
         bad[dice.integers(0, tables, tables // 1000 + 1)] = dice.integers(1, 20)
-        store.seal(start, IntervalCounts({"success": good, "server_fault": bad}), 0)
+        storage.seal(start, IntervalCounts({"success": good, "server_fault": bad}), 0)
         truth += [good + bad, bad]
-    store.write_checkpoint(store.begin_checkpoint(forget_before=0))
-    store.close()
+    storage.write_checkpoint(storage.begin_checkpoint(forget_before=0))
+    storage.close()
     np.save(folder / "truth.npy", truth)
 
 

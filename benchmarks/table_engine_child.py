@@ -20,7 +20,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.queries import encode_series_page
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from fivenines_core.wire.column_batch import (
     Counts,
     Increments,
@@ -118,12 +118,12 @@ def fill(fleet: CounterSet, load: Load, now: int) -> None:
 def main() -> None:
     """Measure and print."""
     tables, ticks, folder = int(sys.argv[1]), int(sys.argv[2]), Path(sys.argv[3])
-    load, store = Load(tables), CounterStore(folder, AdmissionLimits())
+    load, storage = Load(tables), CounterStorage(folder, AdmissionLimits())
     fleet, incidents = CounterSet(Objective(0.9999, {}), 1.0), TableIncidents("local")
     for first in range(0, load.series, NAMES_AT_ONCE):
-        store.apply([load.names(first)], at=float(BEGIN))
+        storage.apply([load.names(first)], at=float(BEGIN))
     while fleet.table_index.series < load.series:
-        fleet.add_series(decode(encode_series_page(store, fleet.table_index.series, 65_536)))
+        fleet.add_series(decode(encode_series_page(storage, fleet.table_index.series, 65_536)))
     fill(fleet, load, BEGIN)
     used: dict[str, list[float]] = {name: [] for name in ("collector", "feed", "judging", "tick")}
     sent, cursor, hot = 0, 0, 0
@@ -134,9 +134,9 @@ def main() -> None:
         sent = int(np.count_nonzero(bad)) + load.series
         began = time.process_time()
         for group in range(0, len(frames), 64):
-            store.apply(frames[group : group + 64], at=at + 5.0)
+            storage.apply(frames[group : group + 64], at=at + 5.0)
         taken = time.process_time()
-        while data := store.log.read(cursor, FEED_BYTES):
+        while data := storage.log.read(cursor, FEED_BYTES):
             for told, increments in decode_counter_feed(data):
                 if fleet.is_tick_due(told.received_at):
                     raise AssertionError("the tick is called below")

@@ -24,13 +24,13 @@ import numpy as np
 from benchmarks.figures import Result
 from cfa.engine import snapshots
 from cfa.incidents.incident import Incident
-from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from collector import process
 from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes
 from collector.history.reading import History
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.history.writing import HistoryWriter, SealedTable
 from collector.ledger import columns, schema
 from collector.ledger.ledger import Ledger
@@ -126,10 +126,10 @@ def write_year(folder: Path) -> None:
         np.random.default_rng(1),
         {1: template(8), 2: template(70), 5: template(300)},
     )
-    ledger, history = Ledger(state / "collector"), History(open_store(str(state / "collector" / "history")))
-    dimensions, writer = DimensionCodes(), HistoryWriter(history.store)
+    ledger, history = Ledger(state / "collector"), History(open_storage(str(state / "collector" / "history")))
+    dimensions, writer = DimensionCodes(), HistoryWriter(history.storage)
     dimensions.add_series(all_series())
-    with ledger.transaction() as database, StateStore(state / "cfa" / "cfa.sqlite") as store:
+    with ledger.transaction() as database, EngineDatabase(state / "cfa" / "cfa.sqlite") as engine_database:
         for number, series in enumerate(all_series(), 1):
             database.execute(schema.ADD_SERIES, (number, *(getattr(series, name) for name in schema.SERIES_COLUMNS)))
         for day in range(END - DAYS * DAY, END, DAY):
@@ -148,9 +148,9 @@ def write_year(folder: Path) -> None:
                 for step, n in np.argwhere(failures).tolist()
             ]
             incidents = tuple((one.opened_at, one) for one, _ in copies)
-            store.apply(Commit(incidents=incidents, outages=tuple(outage for _, outage in copies)), day)
+            engine_database.apply(Commit(incidents=incidents, outages=tuple(outage for _, outage in copies)), day)
             print(f"\r  day {DAYS - (END - day) // DAY + 1} of {DAYS}", end="", file=sys.stderr)
-        store.apply(Commit(snapshot=snapshot()), END)
+        engine_database.apply(Commit(snapshot=snapshot()), END)
     print(file=sys.stderr)
     ledger.close()
     history.close()

@@ -25,7 +25,7 @@ from cfa.engine.views import overview_of
 from cfa.feeds.collector_client import CollectorClient
 from cfa.incidents.actions import OperatorAction
 from cfa.services.live import LiveUptime
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_subscriptions import (
     CONFIRM_PATH,
     REMOVE_SUBSCRIBER_PATH,
@@ -54,7 +54,7 @@ class Features:
     """
 
     engine: Engine
-    store: StateStore
+    database: EngineDatabase
     uptime: LiveUptime
     status_pages: StatusPageApi
     registry: CollectorRegistry
@@ -87,8 +87,8 @@ class Features:
 
     async def load_tasks(self, connect: Callable[[str], CollectorClient]) -> dict[str, Work]:
         """Load the features that are configured or have stored work, and return the background tasks by name."""
-        config, store = self.engine.config, self.store
-        has_drills = config.fire_drill is not None or bool(await store.run(store.fire_drills))
+        config, database = self.engine.config, self.database
+        has_drills = config.fire_drill is not None or bool(await database.run(database.fire_drills))
         tasks: dict[str, Work] = {
             "mitigator": self.mitigator.run if self._is_mitigating else _do_nothing,
             "fire-drills": self._drills.run if has_drills else self._run_drills_once_requested,
@@ -108,7 +108,7 @@ class Features:
         for name, settings in planner.routes.with_api_key.items():
             from cfa.pagerduty.reader import AcknowledgementReader
 
-            reader = AcknowledgementReader(name, settings, self.engine, self.store, monotonic)
+            reader = AcknowledgementReader(name, settings, self.engine, self.database, monotonic)
             stack.push_async_callback(reader.close)
             planner.pager_holds.append(reader.hold_back)
             tasks[f"acknowledgements-{name}"] = reader.run
@@ -162,7 +162,9 @@ class Features:
         from cfa.fire_drills.runner import FireDrillRunner
 
         config = self.engine.config
-        drills = FireDrillRunner(config.fire_drill, config.region, self.store, self.engine.committer, clock=self.clock)
+        drills = FireDrillRunner(
+            config.fire_drill, config.region, self.database, self.engine.committer, clock=self.clock
+        )
         self.registry.register(drills)
         self._has_drills.set()
         return drills
@@ -183,15 +185,15 @@ class Features:
     def _reports(self) -> "ReportsApi":
         from cfa.reports.routes import ReportsApi
 
-        return ReportsApi(self.engine.config, self.store, self.uptime, self.clock)
+        return ReportsApi(self.engine.config, self.database, self.uptime, self.clock)
 
     def _schedule_reports(self) -> Work:
-        config, store = self.engine.config, self.store
+        config, database = self.engine.config, self.database
         if not config.all_reports:  # a report that is added again starts with its next edition
-            return lambda: store.run(store.set_report_marks, {})
+            return lambda: database.run(database.set_report_marks, {})
         from cfa.reports.publishing.weekly import ScheduledReports
 
-        return ScheduledReports(config, store, self.uptime.record, self.clock, self.permit).run
+        return ScheduledReports(config, database, self.uptime.record, self.clock, self.permit).run
 
     # --- subscriptions by mail ---
 
@@ -199,12 +201,12 @@ class Features:
     def _subscriptions(self) -> "Subscriptions":
         from cfa.subscriptions.service import Subscriptions
 
-        return Subscriptions(self.engine, self.store, self.status_pages, self.permit)
+        return Subscriptions(self.engine, self.database, self.status_pages, self.permit)
 
     async def _load_subscriptions(self) -> Work:
-        config, store = self.engine.config, self.store
-        await store.run(store.keep_subscriptions_of, [page.name for page in config.status_pages])
-        if not config.has_subscriptions and not await store.run(store.has_subscription_rows):
+        config, database = self.engine.config, self.database
+        await database.run(database.keep_subscriptions_of, [page.name for page in config.status_pages])
+        if not config.has_subscriptions and not await database.run(database.has_subscription_rows):
             return _do_nothing
         await self._subscriptions.book.load()
         self.registry.register(self._subscriptions)
@@ -227,7 +229,7 @@ class Features:
         engine, config = self.engine, self.engine.config
         settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
         pipeline = await CounterPipeline.open(
-            config.data_dir / "tables", self.store, CountersSource(collector), settings, engine.committer
+            config.data_dir / "tables", self.database, CountersSource(collector), settings, engine.committer
         )
         self._tables = TablesApi(lambda: pipeline.counter_set, pipeline.lock)
         self.registry.register(pipeline.metrics)

@@ -45,7 +45,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
 from cfa.services.live import LiveUptime
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
@@ -64,14 +64,14 @@ if TYPE_CHECKING:
 logger = logging.getLogger("cfa")
 
 
-async def open_feed(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> Feed:
+async def open_feed(config: CfaConfig, database: EngineDatabase, stack: AsyncExitStack) -> Feed:
     """Open the feed of one collector, or the merged feed of several.
 
     If the database was written from a merged feed, its cursors refer to the merged order. It then keeps using a merged
     feed, even if only one collector is left.
     """
     clients = _connect(config, config.feed_urls, stack)
-    merge_order = await store.run(store.merge_order)
+    merge_order = await database.run(database.merge_order)
     if len(config.feed_urls) == 1 and not merge_order:
         return clients[config.feed_urls[0]]
     from cfa.feeds.merged_feed import MergedFeed  # noqa: PLC0415
@@ -90,7 +90,7 @@ def _connect(config: CfaConfig, urls: Sequence[str], stack: AsyncExitStack) -> d
 
 
 def look_after_engine(
-    engine: Engine, store: StateStore, committer: Committer, stack: AsyncExitStack
+    engine: Engine, database: EngineDatabase, committer: Committer, stack: AsyncExitStack
 ) -> dict[str, Work]:
     """Return the background tasks that announce the troubles of fivenines itself, and rebuild lost statistics."""
     config, faults = engine.config, FaultReporter(TROUBLES)
@@ -100,7 +100,7 @@ def look_after_engine(
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
         "troubles": TroubleMonitor(TROUBLES, list(clients.values()), committer).run,
-        "rebuild": StatisticsRebuilder(engine, store, [clients[url] for url in config.ledger_urls]).run,
+        "rebuild": StatisticsRebuilder(engine, database, [clients[url] for url in config.ledger_urls]).run,
     }
 
 
@@ -112,9 +112,9 @@ class Ports:
     """
 
     evaluator_class: type[Evaluator] = Evaluator
-    collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = open_feed
+    collectors: Callable[[CfaConfig, EngineDatabase, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
-    troubles: Callable[[Engine, StateStore, Committer, AsyncExitStack], dict[str, Work]] = look_after_engine
+    troubles: Callable[[Engine, EngineDatabase, Committer, AsyncExitStack], dict[str, Work]] = look_after_engine
     call_hook: "CallHook | None" = None
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
@@ -146,23 +146,30 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
     ``OSError`` if the port is in use or the data folder cannot be written, and ``RuntimeError`` if a destination needs
     a package that is not installed.
     """
-    with data_folder(config.data_dir, "alarm engine"), StateStore(config.data_dir / "cfa.sqlite") as store:
-        await store.run(rename_stored_services, config.data_dir / "cfa.sqlite", config.inventory.renames)
-        run_active = partial(_run_active, config, store, ports or Ports(), ready)
+    with data_folder(config.data_dir, "alarm engine"), EngineDatabase(config.data_dir / "cfa.sqlite") as database:
+        await database.run(rename_stored_services, config.data_dir / "cfa.sqlite", config.inventory.renames)
+        run_active = partial(_run_active, config, database, ports or Ports(), ready)
         if config.pair is None:
             await run_active()
         else:
             from cfa.standby.pair import PairMember  # noqa: PLC0415
 
-            await store.run(store.track_changes)
+            await database.run(database.track_changes)
             tls = collector_tls(config.collector_tls, *config.feed_urls)
-            await PairMember(config, store, tls, build_access(config)).run(run_active, ready)
+            await PairMember(config, database, tls, build_access(config)).run(run_active, ready)
 
 
 async def _run_active(
-    config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, pair: "PairMember | None" = None
+    config: CfaConfig,
+    database: EngineDatabase,
+    ports: Ports,
+    ready: asyncio.Event | None,
+    pair: "PairMember | None" = None,
 ) -> None:
-    async with build(config, store, ports, pair) as alarm_engine, listening(alarm_engine.app, config.host, config.port):
+    async with (
+        build(config, database, ports, pair) as alarm_engine,
+        listening(alarm_engine.app, config.host, config.port),
+    ):
         logger.info(
             "alarm engine listens on %s and evaluates from entry %d",
             listener_url(config.host, config.port),
@@ -175,25 +182,27 @@ async def _run_active(
 
 @asynccontextmanager
 async def build(
-    config: CfaConfig, store: StateStore, ports: Ports, pair: "PairMember | None" = None
+    config: CfaConfig, database: EngineDatabase, ports: Ports, pair: "PairMember | None" = None
 ) -> AsyncIterator[AlarmEngine]:
     """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
     async with AsyncExitStack() as stack:
-        feed = await ports.collectors(config, store, stack)
+        feed = await ports.collectors(config, database, stack)
         clients = ports.destinations(config)
         for destination in clients:
             stack.push_async_callback(destination.close)
         routes = Routes.from_config(config.destinations, config.routes, config.escalations)
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
-        engine = await Engine.open(config, store, feed, ports.evaluator_class, routes, **clocks)
+        engine = await Engine.open(config, database, feed, ports.evaluator_class, routes, **clocks)
         background = BackgroundTasks(ports.clock)
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
-        paces, sign = build_pacers(config), (await _build_signer(config, store)).sign
-        outbox = Outbox(store, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks)
+        paces, sign = build_pacers(config), (await _build_signer(config, database)).sign
+        outbox = Outbox(
+            database, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks
+        )
         committer, engine.committer.wake = engine.committer, outbox.wake
         outbox.failing_again = partial(failing_again, committer.planner.tracked)
         monitor = DeliveryMonitor(
-            config, store, outbox, committer, clock=ports.clock, is_reading_backlog=engine.is_reading_backlog
+            config, database, outbox, committer, clock=ports.clock, is_reading_backlog=engine.is_reading_backlog
         )
         heartbeat = _build_heartbeat(config, engine, monitor.can_reach_nobody)
         metrics = CfaMetrics(engine, outbox)
@@ -208,11 +217,11 @@ async def build(
                 fire_drill=features.fire_drill_view(),
             )
 
-        uptime = _open_uptime(engine, store, stack)
+        uptime = _open_uptime(engine, database, stack)
         ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
         api = Api(
             engine,
-            store,
+            database,
             metrics,
             registry,
             delivery=delivery,
@@ -223,15 +232,15 @@ async def build(
         app = _build_application(engine, api, ledger_tls)
         store_name = api.services.catalogue.store
         features = Features(
-            engine, store, uptime, api.status_pages, registry, store_name, ports.clock, permit, ports.call_hook
+            engine, database, uptime, api.status_pages, registry, store_name, ports.clock, permit, ports.call_hook
         )
         features.add_routes(app.router)
         if pair is not None:
             _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run}
         jobs["tickets"] = partial(background.report_failures, committer)
-        jobs |= ports.troubles(engine, store, committer, stack)
-        jobs["retention"] = partial(delete_expired_periodically, store, ports.clock)
+        jobs |= ports.troubles(engine, database, committer, stack)
+        jobs["retention"] = partial(delete_expired_periodically, database, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         if parts_on(config.status_pages):
             jobs["published-parts"] = api.status_pages.part_counts.keep_current
@@ -242,13 +251,13 @@ async def build(
         yield AlarmEngine(engine, api, app, features, background, jobs)
 
 
-async def _build_signer(config: CfaConfig, store: StateStore) -> LinkSigner:
+async def _build_signer(config: CfaConfig, database: EngineDatabase) -> LinkSigner:
     names = {name for name, each in destinations_by_name(config.destinations).items() if each.traits.reader == "people"}
-    return LinkSigner(await store.run(store.signing_key), names)
+    return LinkSigner(await database.run(database.signing_key), names)
 
 
-def _open_uptime(engine: Engine, store: StateStore, stack: AsyncExitStack) -> LiveUptime:
-    uptime = LiveUptime(engine, store, list(_connect(engine.config, engine.config.ledger_urls, stack).values()))
+def _open_uptime(engine: Engine, database: EngineDatabase, stack: AsyncExitStack) -> LiveUptime:
+    uptime = LiveUptime(engine, database, list(_connect(engine.config, engine.config.ledger_urls, stack).values()))
     stack.push_async_callback(uptime.close)
     return uptime
 

@@ -46,7 +46,7 @@ Task = Callable[[], Coroutine[Any, Any, None]]
 class Collector:
     """The components of one collector, wired together.
 
-    ``history`` is the long-term Parquet store, or None if it is disabled. ``clients`` receives clients' own
+    ``history`` is the long-term Parquet storage, or None if it is disabled. ``clients`` receives clients' own
     metrics, and ``counters`` receives bulk counters. ``tasks`` are the background loops that run beside the server.
     """
 

@@ -7,10 +7,10 @@ from collector.audit.ledger import Senders, audit_file, audit_senders
 from collector.audit.report import Audit
 from collector.bulk.audit import audit_counters
 from collector.history.audit import audit_history, audit_index
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 
 
-def verify(ledgers: Sequence[tuple[Path, HistoryStore | None]], histories: Sequence[HistoryStore] = ()) -> Audit:
+def verify(ledgers: Sequence[tuple[Path, HistoryStorage | None]], histories: Sequence[HistoryStorage] = ()) -> Audit:
     """Check each ledger's folder and its Parquet history, and return the findings.
 
     ``ledgers`` pairs each collector's data folder with its history, or with None if it has none. ``histories`` are
@@ -22,20 +22,20 @@ def verify(ledgers: Sequence[tuple[Path, HistoryStore | None]], histories: Seque
     """
     audit = Audit()
     senders: Senders = {}
-    recorded: dict[str, tuple[HistoryStore, dict[str, str]]] = {}
-    indexed = [(folder, store) for folder, store in ledgers if store is not None]
-    for folder, store in ledgers:
+    recorded: dict[str, tuple[HistoryStorage, dict[str, str]]] = {}
+    indexed = [(folder, storage) for folder, storage in ledgers if storage is not None]
+    for folder, storage in ledgers:
         file_digests = audit_file(folder, audit, senders)
         audit_counters(folder / "counters", audit, senders)
-        if store is not None:
-            _, digests = recorded.setdefault(store.address, (store, {}))
+        if storage is not None:
+            _, digests = recorded.setdefault(storage.address, (storage, {}))
             digests |= file_digests
-    for store, digests in recorded.values():
-        audit_history(store, audit, digests)
-    for folder, store in indexed:
-        audit_index(folder, store, audit)
-    for store in histories:
-        if store.address not in recorded:
-            audit_history(store, audit)
+    for storage, digests in recorded.values():
+        audit_history(storage, audit, digests)
+    for folder, storage in indexed:
+        audit_index(folder, storage, audit)
+    for storage in histories:
+        if storage.address not in recorded:
+            audit_history(storage, audit)
     audit_senders(senders, audit)
     return audit

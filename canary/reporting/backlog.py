@@ -1,7 +1,8 @@
 """The bounded queue of results that a canary host has yet to send, and its in-memory implementation (pure).
 
 :class:`SpoolStorage` is the queue's interface, which :mod:`canary.reporting.spool` uses to form batches.
-:class:`MemoryStore` loses everything when its process ends; :class:`canary.reporting.spool_files.DiskStore` does not.
+:class:`MemoryStorage` loses everything when its process ends; :class:`canary.reporting.spool_files.DiskStorage` does
+not.
 
 A *reading* is one second of counts for one kind of request. The *cost* of an entry is its estimated size as JSON, in
 bytes. When the queue is full, the oldest results are dropped, and only their number is reported, as *unobserved*
@@ -143,7 +144,7 @@ def _pack_readings(readings: list[Reading], size: int) -> list[BatchContent]:
     return [*packed, BatchContent(readings=tuple(current))] if current else packed
 
 
-class MemoryStore:
+class MemoryStorage:
     """A queue in memory only, which is lost if the process is killed."""
 
     def __init__(self, max_cost: int = MAX_MEMORY_COST) -> None:

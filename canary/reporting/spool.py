@@ -18,7 +18,7 @@ import msgspec
 from canary.reporting.backlog import (
     MAX_BATCH_COST,
     BoundBatch,
-    MemoryStore,
+    MemoryStorage,
     SpoolStorage,
     compact_unobserved,
     split_content,
@@ -86,13 +86,13 @@ class Spool:
         boot: str,
         streams: Sequence[str] = ("",),
         *,
-        store: SpoolStorage | None = None,
+        storage: SpoolStorage | None = None,
         earlier: Sequence[BoundBatch] = (),
         doubt_seconds: float = DOUBT_SECONDS,
     ) -> None:
         self._host = host
         self._zone = zone
-        self._storage: SpoolStorage = MemoryStore() if store is None else store
+        self._storage: SpoolStorage = MemoryStorage() if storage is None else storage
         self._doubt_seconds = doubt_seconds
         self._health: Health | None = None
         self._boot = boot

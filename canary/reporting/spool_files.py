@@ -51,7 +51,7 @@ class _Segment:
     unread_count: int = 0
 
 
-class DiskStore:
+class DiskStorage:
     """The on-disk implementation of :class:`canary.reporting.backlog.SpoolStorage`.
 
     ``earlier`` holds unsettled batches from earlier process runs, and ``last_at`` the time up to which those runs

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from canary.config import CanaryConfig
 from canary.reporting.absence import missed_probes
-from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage
+from canary.reporting.backlog import BoundBatch, MemoryStorage, SpoolStorage
 from canary.reporting.confirmation_requests import (
     ConfirmationSource,
     HttpConfirmationSource,
@@ -20,7 +20,7 @@ from canary.reporting.confirmation_requests import (
 from canary.reporting.counts import BatchContent
 from canary.reporting.http import HttpTransport
 from canary.reporting.spool import Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from canary.reporting.transport import Transport
 from canary.schedule.plan import Host
 from fivenines_core.io.client_tls import collector_tls
@@ -78,16 +78,16 @@ def spool_for(config: CanaryConfig, host: Host, boot: str, host_transports: Sequ
     ``boot`` is the id of this process run.
     """
     names = [transport.name for transport in host_transports]
-    store: SpoolStorage = MemoryStore()
+    storage: SpoolStorage = MemoryStorage()
     earlier: Sequence[BoundBatch] = ()
     reported_until = None
     if config.spool.dir is not None:
         folder = config.spool.dir / host.name
         with unless_disk_full(f"a new spool in {folder}, so results wait in memory until the next start"):
-            store = disk = DiskStore(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
+            storage = disk = DiskStorage(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
             earlier, reported_until = disk.earlier, disk.last_at
     doubt = config.spool.doubt_seconds
-    spool = Spool(host.name, host.zone, boot, names, store=store, earlier=earlier, doubt_seconds=doubt)
+    spool = Spool(host.name, host.zone, boot, names, storage=storage, earlier=earlier, doubt_seconds=doubt)
     return ResultTransport(spool, host_transports, reported_until)
 
 

@@ -20,7 +20,7 @@ from cfa.incidents.silence import Mute, MuteKind
 from cfa.incidents.team_mutes import with_needs, with_teams
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.time_zones import canonical_time_zone
 from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody
@@ -41,9 +41,9 @@ STATUS_BY_REASON = {
 class OperatorApi:
     """Handlers for operator actions, and for listing mutes and past actions."""
 
-    def __init__(self, engine: Engine, store: StateStore) -> None:
+    def __init__(self, engine: Engine, database: EngineDatabase) -> None:
         self._engine = engine
-        self._store = store
+        self._database = database
         self._recent_actions: deque[float] = deque()
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -80,7 +80,7 @@ class OperatorApi:
     async def find_incident(self, incident_id: str) -> Incident | None:
         """Return one incident in its current state, or None."""
         live = next((each for each in self._engine.evaluator.incidents() if each.id == incident_id), None)
-        return live or await self._store.run(self._store.incident, incident_id)
+        return live or await self._database.run(self._database.incident, incident_id)
 
     async def incident_json(self, incident_id: str) -> dict[str, Any] | None:
         """Return one incident in its current state, with its ``message``; None if there is no such incident."""
@@ -169,7 +169,7 @@ class OperatorApi:
             since = float(request.query.get("since", 0.0))
         except ValueError as error:
             raise RequestRejected(400, "bad_value", "since must be a number of seconds since 1970") from error
-        journal = await self._store.run(self._store.newest_actions, since)
+        journal = await self._database.run(self._database.newest_actions, since)
         return json_response(
             {"actions": [{"number": entry.number, "at": entry.at, **asdict(entry.action)} for entry in journal]}
         )

@@ -37,7 +37,7 @@ from cfa.messages.view import incident_view
 from cfa.people.routes import OWN_PROOF_PATHS, PeopleApi
 from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
@@ -68,7 +68,7 @@ class Api:
     def __init__(
         self,
         engine: Engine,
-        store: StateStore,
+        database: EngineDatabase,
         metrics: CfaMetrics,
         registry: CollectorRegistry,
         *,
@@ -79,7 +79,7 @@ class Api:
     ) -> None:
         """Create the API. ``delivery`` and ``failed_tasks`` return those sections of the status."""
         self._engine = engine
-        self._store = store
+        self._database = database
         self._metrics = metrics
         self._registry = registry
         self._delivery = delivery
@@ -87,13 +87,13 @@ class Api:
         self._status: tuple[float, Status] | None = None
         self._in_flight: Counter[str] = Counter()
         self.refused: Counter[str] = Counter()
-        self.operators = OperatorApi(engine, store)
-        self.services = ServicesApi(engine, store, uptime or LiveUptime(engine, store), self._with_health)
+        self.operators = OperatorApi(engine, database)
+        self.services = ServicesApi(engine, database, uptime or LiveUptime(engine, database), self._with_health)
         daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
-        self.status_pages = StatusPageApi(engine, store, self.services, daily_counts)
+        self.status_pages = StatusPageApi(engine, database, self.services, daily_counts)
         self._by_location: ByLocationApi | None = None
         self._access = build_access(engine.config)
-        self._people = PeopleApi(engine, store, self._access, self.operators.submit)
+        self._people = PeopleApi(engine, database, self._access, self.operators.submit)
 
     def application(self) -> web.Application:
         """Build the aiohttp application."""
@@ -217,7 +217,7 @@ class Api:
         since = parse_timestamp(request, "since", 0.0)
         if not SEARCH_PARAMETERS.isdisjoint(request.query):
             return await self.services.search(request, state, since)
-        stored = await self._store.run(self._store.incidents, since)
+        stored = await self._database.run(self._database.incidents, since)
         return json_response({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
 
     def current_incidents(self, stored: list[Incident], state: str, since: float) -> list[dict[str, Any]]:
@@ -239,12 +239,12 @@ class Api:
         return json_response((await self._with_recipients([incident]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
-        return await self._store.run(self._store.with_deliveries, incidents)
+        return await self._database.run(self._database.with_deliveries, incidents)
 
     async def pages(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/pages?since=``."""
         return json_response(
-            {"pages": await self._store.run(self._store.pages, parse_timestamp(request, "since", 0.0))}
+            {"pages": await self._database.run(self._database.pages, parse_timestamp(request, "since", 0.0))}
         )
 
     def _reason_not_ready(self) -> str | None:
@@ -269,8 +269,8 @@ class Api:
 
     async def metrics(self, _: web.Request) -> web.Response:
         """Serve ``GET /metrics``."""
-        self._metrics.pending = await self._store.run(self._store.pending_counts)
-        self._metrics.pages = await self._store.run(self._store.pages_by_event)
+        self._metrics.pending = await self._database.run(self._database.pending_counts)
+        self._metrics.pages = await self._database.run(self._database.pages_by_event)
         status = status_view(self._engine.evaluator, self._engine.now(), MAX_SCOPES_PER_KIND)
         self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)

@@ -25,7 +25,7 @@ from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.source_views import source_figures
 from cfa.services.state_rule import STATES
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.api_monitoring import Canaries, Monitoring
 
@@ -42,9 +42,13 @@ class ServicesApi:
     """Handlers for ``/v1/services`` and incident search. ``with_health`` fills in the engine's own health."""
 
     def __init__(
-        self, engine: Engine, store: StateStore, uptime: LiveUptime, with_health: Callable[[Monitoring], Monitoring]
+        self,
+        engine: Engine,
+        database: EngineDatabase,
+        uptime: LiveUptime,
+        with_health: Callable[[Monitoring], Monitoring],
     ) -> None:
-        self._engine, self._store, self.uptime, self._with_health = engine, store, uptime, with_health
+        self._engine, self._database, self.uptime, self._with_health = engine, database, uptime, with_health
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
@@ -75,7 +79,7 @@ class ServicesApi:
         }
 
     async def _list_services(self, request: web.Request) -> web.Response:
-        stored = {incident.id: incident for incident in await self._store.run(self._store.open_incidents)}
+        stored = {incident.id: incident for incident in await self._database.run(self._database.open_incidents)}
         incidents = worst_first(
             incident for incident in (stored | self._live_incidents()).values() if incident.state == "open"
         )
@@ -180,7 +184,7 @@ class ServicesApi:
             for incident in live.values()
             if (incident.closed_at is None or incident.closed_at >= since) and matches(incident)
         ]
-        while batch := await self._store.run(self._store.incidents_after, after, since):
+        while batch := await self._database.run(self._database.incidents_after, after, since):
             results += [incident for incident in batch if incident.id not in live and matches(incident)]
             after = batch[-1].id
         return _newest_first(results)
@@ -192,7 +196,7 @@ class ServicesApi:
             | {"services": self.catalogue.services_of(each), "recovered_at": recovered_at(each, jobs)}
             for each in incidents
         ]
-        return await self._store.run(self._store.with_deliveries, views)
+        return await self._database.run(self._database.with_deliveries, views)
 
 
 def _newest_first(incidents: Iterable[Incident]) -> list[Incident]:

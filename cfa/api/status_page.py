@@ -15,7 +15,7 @@ from cfa.engine.engine import Engine
 from cfa.incidents.actions import ANNOTATIONS
 from cfa.incidents.incident import Incident
 from cfa.parts.published import PublishedCounts
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.status_page import StatusPage, main_page, parts_on
 from fivenines_core.wire.service_points import MAX_SERVICES
@@ -33,9 +33,9 @@ class _Cached(NamedTuple):
 class StatusPageApi:
     """The content of all status pages. It reads the history of incidents once, and from then on only changes."""
 
-    def __init__(self, engine: Engine, store: StateStore, services: ServicesApi, counts: DailyCounts) -> None:
+    def __init__(self, engine: Engine, database: EngineDatabase, services: ServicesApi, counts: DailyCounts) -> None:
         self._engine = engine
-        self._store = store
+        self._database = database
         self._services = services
         self._counts = counts
         self._pages = {page.name: page for page in engine.config.status_pages}
@@ -107,11 +107,11 @@ class StatusPageApi:
         """Read the incidents that may have changed since the last call, including old ones with a new update."""
         now = self._engine.now()
         oldest = calendar_until(now, self._engine.config.inventory.time_zone).midnights[0]
-        journal = await self._store.run(self._store.actions_after, self._last_action)
+        journal = await self._database.run(self._database.actions_after, self._last_action)
         changed = {}
         if self._read_at:
             for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
-                if (stored := await self._store.run(self._store.incident, name)) and may_be_listed(stored):
+                if (stored := await self._database.run(self._database.incident, name)) and may_be_listed(stored):
                     changed[name] = stored
         since = max(oldest, min(now, self._read_at) - KEEP_CLOSED_SECONDS)
         changed |= {incident.id: incident for incident in await self._services.incidents(since, may_be_listed)}

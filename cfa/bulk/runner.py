@@ -30,7 +30,7 @@ from cfa.detectors.counters.operator_actions import CounterTriage
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.incidents.counter_inputs import ActionPosition, CausesAtTick, TableInputs
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from cfa.statistics.objective import Objective
 
 logger = logging.getLogger("cfa.tables")
@@ -52,11 +52,16 @@ class CounterPipeline:
     """The running pipeline. Create it with :meth:`open`, and hold :attr:`lock` while reading its counter set."""
 
     def __init__(
-        self, folder: Path, store: StateStore, source: CountersSource, settings: CounterSettings, committer: Committer
+        self,
+        folder: Path,
+        database: EngineDatabase,
+        source: CountersSource,
+        settings: CounterSettings,
+        committer: Committer,
     ) -> None:
         self.metrics = CounterPipelineMetrics()
         self.lock = asyncio.Lock()
-        self._folder, self._store, self._source, self._settings = folder, store, source, settings
+        self._folder, self._database, self._source, self._settings = folder, database, source, settings
         self._committer = committer
         self._saved_at = time.monotonic()
         self._checkpoint_interval = CHECKPOINT_SECONDS
@@ -65,16 +70,21 @@ class CounterPipeline:
 
     @classmethod
     async def open(
-        cls, folder: Path, store: StateStore, source: CountersSource, settings: CounterSettings, committer: Committer
+        cls,
+        folder: Path,
+        database: EngineDatabase,
+        source: CountersSource,
+        settings: CounterSettings,
+        committer: Committer,
     ) -> Self:
         """Create a pipeline, restored from the last checkpoint if there is one."""
-        pipeline = cls(folder, store, source, settings, committer)
+        pipeline = cls(folder, database, source, settings, committer)
         await pipeline._restore()
         return pipeline
 
     async def _restore(self) -> None:
         """Load the last checkpoint, moving an unusable one aside. Readers see the old state until this completes."""
-        store, self._checkpoints = self._store, CheckpointFolder(self._folder)
+        database, self._checkpoints = self._database, CheckpointFolder(self._folder)
         try:
             counter_set, incidents, counter_triage = await asyncio.to_thread(self._read_checkpoint)
         except (ValueError, KeyError, TypeError, StopIteration, FileNotFoundError, msgspec.MsgspecError) as error:
@@ -85,14 +95,14 @@ class CounterPipeline:
             )
             counter_set, incidents, counter_triage = self._read_checkpoint()
         applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
-        inputs = await store.run(store.table_inputs, applied, at)
-        counter_triage.start_replay(await store.run(store.actions_after, applied), inputs, at)
+        inputs = await database.run(database.table_inputs, applied, at)
+        counter_triage.start_replay(await database.run(database.actions_after, applied), inputs, at)
         logger.info(
             "evaluating %d tables from entry %d of the counter feed",
             len(counter_set.table_index.tables),
             counter_set.cursor,
         )
-        self._open_before_restart = tuple(filter(is_from_bulk_counters, await store.run(store.open_incidents)))
+        self._open_before_restart = tuple(filter(is_from_bulk_counters, await database.run(database.open_incidents)))
         self.counter_set, self.incidents, self.counter_triage = counter_set, incidents, counter_triage
         self._has_caught_up = False
 
@@ -150,7 +160,7 @@ class CounterPipeline:
         self.counter_triage.replay_actions()
         if not self.counter_triage.accepts_new_actions():
             return
-        new = await self._store.run(self._store.actions_after, self.counter_triage.triage.applied)
+        new = await self._database.run(self._database.actions_after, self.counter_triage.triage.applied)
         events = [event for recorded in new for event in self.counter_triage.apply_action(recorded)]
         await self._commit(
             events, action_positions=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new)
@@ -223,7 +233,7 @@ class CounterPipeline:
         """
         if self.counter_triage.replay_causes(at):
             return ()
-        incidents = await self._store.run(self._store.incidents, at - CAUSE_LINGER_SECONDS)
+        incidents = await self._database.run(self._database.incidents, at - CAUSE_LINGER_SECONDS)
         causes = causes_of((incident for incident in incidents if not is_from_bulk_counters(incident)), at)
         if causes == self.counter_triage.causes:
             return ()

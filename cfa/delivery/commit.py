@@ -6,7 +6,7 @@ an incident, and the *planner* works out the notifications that the change calls
 The planner remembers what each destination was told. Each stored notification records that too, so after a restart the
 planner's memory is loaded from the database, and nobody is paged twice.
 
-While the disk fails, the store works on a copy in memory. If a transaction fails nonetheless, it is retried.
+While the disk fails, the database works on a copy in memory. If a transaction fails nonetheless, it is retried.
 """
 
 import asyncio
@@ -22,7 +22,7 @@ from typing import TypeVar
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 
 logger = logging.getLogger("cfa.incidents")
 
@@ -39,7 +39,7 @@ class Committer:
 
     def __init__(
         self,
-        store: StateStore,
+        database: EngineDatabase,
         planner: Planner,
         clock: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
@@ -55,7 +55,7 @@ class Committer:
         ``follow`` counts the later messages to a destination that got a fallback or an escalation. ``pager_path``
         counts the messages that report a broken destination.
         """
-        self._store = store
+        self._database = database
         self._clock = clock
         self._monotonic = monotonic
         self._clock_offset = clock() - monotonic()
@@ -74,11 +74,11 @@ class Committer:
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
         """Commit the events that ``decide`` derives from the open incidents, plus those closed after ``since``."""
         async with self._lock:
-            # ``run`` runs a query on the store's thread. ``poll`` does too, but reuses the result if nothing changed.
+            # ``run`` runs a query on the database's thread. ``poll`` does too, but reuses a result if nothing changed.
             if since is None:
-                incidents = await self._store.poll(self._store.open_incidents)
+                incidents = await self._database.poll(self._database.open_incidents)
             else:
-                incidents = await self._store.run(self._store.incidents, since)
+                incidents = await self._database.run(self._database.incidents, since)
             events = decide(incidents)
             if not events:
                 return 0
@@ -148,18 +148,18 @@ class Committer:
 
         The first call also loads all open incidents.
         """
-        store = self._store
+        database = self._database
         wanted = set(incident_ids)
         if not self._has_recalled_open_incidents:
-            wanted |= {incident.id for incident in await store.run(store.open_incidents)}
+            wanted |= {incident.id for incident in await database.run(database.open_incidents)}
         for incident_id in sorted(wanted - self.planner.tracked.keys()):
-            incident = await store.run(store.incident, incident_id)
+            incident = await database.run(database.incident, incident_id)
             if incident is None:
                 continue  # it is new
             # ``sent`` is each destination's latest notification. ``counts`` lets the planner continue their numbering.
             # The keys of ``aliases`` are the names of all configured destinations.
-            sent = await store.run(store.latest_notifications, incident_id, list(self.planner.routes.aliases))
-            counts = await store.run(store.notification_counts, incident_id)
+            sent = await database.run(database.latest_notifications, incident_id, list(self.planner.routes.aliases))
+            counts = await database.run(database.notification_counts, incident_id)
             try:
                 self.planner.recall(incident, sent, counts, self._now())
             except Exception:
@@ -191,7 +191,7 @@ class Committer:
         """Write a commit, retrying while the database is unavailable, and return the number of new notifications."""
         while True:
             try:
-                new_count = await self._store.run(self._store.apply, commit, self._clock())
+                new_count = await self._database.run(self._database.apply, commit, self._clock())
             except sqlite3.OperationalError as error:
                 if self.error is None:
                     logger.exception("cannot commit")

@@ -23,7 +23,7 @@ from cfa.delivery.time_to_page import summary
 from cfa.detectors.rules.failing_destinations import backlog_of, broken_destinations, evaluate, resolved_by_hand
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, LOG, DeliveryBacklog, Notification, PendingNotification
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire import api_monitoring
 
 logger = logging.getLogger("cfa.delivery.dispatch")
@@ -46,7 +46,7 @@ class DeliveryMonitor:
     def __init__(
         self,
         config: CfaConfig,
-        store: StateStore,
+        database: EngineDatabase,
         outbox: Outbox,
         committer: Committer,
         *,
@@ -56,7 +56,7 @@ class DeliveryMonitor:
         """Create the monitor. ``is_reading_backlog`` is true while a restarted engine catches up on probe results."""
         self._configured = destinations_by_name(config.destinations)
         self.committer = committer
-        self._store = store
+        self._database = database
         self._outbox = outbox
         self._clock = clock
         self._is_reading_backlog = is_reading_backlog
@@ -72,7 +72,7 @@ class DeliveryMonitor:
         aliases = self.committer.planner.routes.aliases
         paging = {aliases[name] for name, settings in self._configured.items() if settings.pages_someone}
         if not paging:
-            is_disk_failing = self._store.is_in_memory
+            is_disk_failing = self._database.is_in_memory
             return is_disk_failing and self._outbox.names == (LOG,)
         broken = {destination.name for destination in self.view.destinations if destination.broken}
         return paging <= broken
@@ -92,8 +92,8 @@ class DeliveryMonitor:
 
     async def poll(self) -> None:
         """Plan the notifications that are due, and check the destinations."""
-        # ``store.poll`` runs a query, or returns its previous result if nothing has been written since.
-        pending_counts = await self._store.poll(self._store.pending_counts)
+        # ``database.poll`` runs a query, or returns its previous result if nothing has been written since.
+        pending_counts = await self._database.poll(self._database.pending_counts)
         waiting = {name: await self._outbox.waiting(name) for name in self._configured if name in pending_counts}
 
         overdue = []
@@ -151,9 +151,9 @@ class DeliveryMonitor:
         ``failing`` has the destinations that have failed to accept a page. Those where the page has waited too long are
         ``unhealthy``, and count as broken. ``pending`` has each destination's number of waiting notifications.
         """
-        store = self._store
+        database = self._database
         unhealthy = broken_destinations(failing, self._configured, now)
-        if store.is_in_memory:  # the store works in memory while the disk fails
+        if database.is_in_memory:  # the database works in memory while the disk fails
             self._disk_failed_at = now
         # A failing disk breaks the log destination too, but has an incident of its own. So the log is not reported as
         # broken until the disk has worked for long enough that the log has been retried.
@@ -169,12 +169,12 @@ class DeliveryMonitor:
 
     async def _refresh_time_to_page(self, now: float) -> None:
         """Recompute the statistics on the time from a failure to its page, at most every ``VIEW_SECONDS``."""
-        store = self._store
+        database = self._database
         if abs(now - self._time_to_page_at) >= VIEW_SECONDS:
             self._time_to_page_at = now
-            # The start is rounded to a whole minute, so that the store can reuse the previous query's result.
+            # The start is rounded to a whole minute, so that the database can reuse the previous query's result.
             since = now // 60 * 60 - TIME_TO_PAGE_WINDOW_SECONDS
-            self._time_to_page = summary(await store.poll(store.times_to_page, since))
+            self._time_to_page = summary(await database.poll(database.times_to_page, since))
 
     def _refresh_view(
         self,

@@ -17,7 +17,7 @@ from cfa.delivery.outbox_state import OutboxState
 from cfa.delivery.pacing import Pacer
 from cfa.delivery.worker import DestinationWorker
 from cfa.incidents.notification import Notification
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.marks import NEVER
 
 logger = logging.getLogger("cfa.delivery.outbox")
@@ -42,7 +42,7 @@ class Outbox(OutboxState):
 
     def __init__(
         self,
-        store: StateStore,
+        database: EngineDatabase,
         destinations: Sequence[DestinationClient],
         *,
         paces: Mapping[str, Pacer] | None = None,
@@ -54,7 +54,7 @@ class Outbox(OutboxState):
         sign: Callable[[Notification], Notification] = lambda notification: notification,
     ) -> None:
         super().__init__(
-            store=store,
+            database=database,
             names=tuple(destination.name for destination in destinations),
             clock=clock,
             monotonic=monotonic,
@@ -78,7 +78,7 @@ class Outbox(OutboxState):
 
     async def run(self) -> None:
         """Deliver until cancelled."""
-        dropped = await self.store.run(self.store.abandon_unknown, self.names, self.clock())
+        dropped = await self.database.run(self.database.abandon_unknown, self.names, self.clock())
         if dropped:
             logger.warning("gave up %d notifications for destinations that are no longer configured", dropped)
         await self._resume_pacing()
@@ -94,9 +94,9 @@ class Outbox(OutboxState):
         a reload would cut that wait short.
         """
         # Both queries return a time for each destination. A "trigger" is the kind of notification that pages.
-        stored_times = await self.store.run(self.store.last_delivery_times)
+        stored_times = await self.database.run(self.database.last_delivery_times)
         self.delivered_at = stored_times | self.delivered_at  # a time that is already in memory takes precedence
-        paged_at = await self.store.run(self.store.last_delivery_times, "trigger")
+        paged_at = await self.database.run(self.database.last_delivery_times, "trigger")
 
         def on_monotonic_clock(at: float) -> float:
             # If ``at`` lies in the future, the clock was set back. abs() then turns it into a time in the past, so that

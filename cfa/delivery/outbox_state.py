@@ -11,7 +11,7 @@ from typing import NamedTuple
 from cfa.delivery.destinations.port import MAX_RETRY_AFTER_SECONDS
 from cfa.delivery.time_to_page import TimeToPage
 from cfa.incidents.notification import Notification, PendingNotification
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 
 
 class WaitingTimes(NamedTuple):
@@ -25,7 +25,7 @@ class WaitingTimes(NamedTuple):
 class OutboxState:
     """The outbox's dependencies, and the results of its deliveries. It outlives a worker that is restarted."""
 
-    store: StateStore
+    database: EngineDatabase
     names: tuple[str, ...]
     """The names of the destinations."""
     clock: Callable[[], float] = time.time
@@ -59,7 +59,7 @@ class OutboxState:
     async def waiting(self, destination: str) -> list[PendingNotification]:
         """Return a destination's pending notifications, with their times on the monotonic clock."""
         pending = []
-        rows = await self.store.run(self.store.waiting, destination)  # runs the query on the database's thread
+        rows = await self.database.run(self.database.waiting, destination)  # runs the query on the database's thread
         for row in rows:
             if row.number not in self.waiting_times:
                 self.waiting_times[row.number] = self._on_monotonic_clock(row)

@@ -49,7 +49,7 @@ class DestinationWorker:
 
     def __init__(self, outbox: OutboxState, destination: DestinationClient, pacer: Pacer, wake: asyncio.Event) -> None:
         self._outbox = outbox
-        self._store = outbox.store
+        self._database = outbox.database
         self._destination = destination
         self._pacer = pacer
         self._wake = wake
@@ -178,7 +178,7 @@ class DestinationWorker:
             if waited >= UNANSWERED_SECONDS and not incidents <= self._slow:
                 self._slow |= incidents
                 self._wake.set()
-                await self._mark(partial(self._store.mark_unanswered, numbers))
+                await self._mark(partial(self._database.mark_unanswered, numbers))
             await asyncio.wait((attempt,), timeout=min(left, UNANSWERED_SECONDS))
 
     # --- Its result ---
@@ -187,7 +187,7 @@ class DestinationWorker:
         outbox = self._outbox
         name = self._destination.name
         at = outbox.clock()
-        await self._mark(partial(self._store.mark_delivered, [pending.number for pending in batch], at, remark))
+        await self._mark(partial(self._database.mark_delivered, [pending.number for pending in batch], at, remark))
         outbox.remarks[name] = remark
         outbox.delivered_at[name] = at
         for pending in batch:
@@ -242,7 +242,7 @@ class DestinationWorker:
         self._outbox.waiting_times[pending.number] = WaitingTimes(pending.created_at, next_at)
         remainder = replace(pending.notification, only=recipients) if recipients else None
         mark_failed = partial(
-            self._store.mark_failed,
+            self._database.mark_failed,
             pending.number,
             error=str(failure),
             next_at=at + next_at - now,
@@ -270,7 +270,7 @@ class DestinationWorker:
         """
         while True:
             try:
-                return await self._store.run(mark)
+                return await self._database.run(mark)
             except sqlite3.OperationalError:
                 logger.exception("cannot record the outcome of a delivery to %s; trying again", self._destination.name)
                 await asyncio.sleep(1.0)
@@ -290,7 +290,7 @@ class DestinationWorker:
         could make the alert fire again.
         """
         since = self._outbox.clock() - RESEND_RESOLVED_SECONDS
-        delivered = await self._store.run(self._store.last_delivered, self._destination.name, since)
+        delivered = await self._database.run(self._database.last_delivered, self._destination.name, since)
         current = [as_sent_at(notification, at) for at, notification in delivered]
         current_ids = {notification.incident.id for notification in current}
         self._last_sent_at = {name: at for name, at in self._last_sent_at.items() if name in current_ids}

@@ -18,7 +18,7 @@ from cfa.alerts.alert import Alert, AlertKind, AlertState
 from cfa.alerts.from_votes import update_scope
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import NO_ADDRESS, TargetKey
-from cfa.detectors.store.alert import ProbeAlert
+from cfa.detectors.table_probes.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.alert_status import KnownFailure
 from cfa.incidents.incident import Incident, alerts_of

@@ -47,7 +47,7 @@ from cfa.incidents.actions import (
     validate_incident_action,
 )
 from cfa.incidents.incident import Incident, IncidentEvent, with_figures
-from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_monitoring import FeedState
@@ -81,7 +81,7 @@ class Engine:
     def __init__(
         self,
         config: CfaConfig,
-        store: StateStore,
+        database: EngineDatabase,
         feed: Feed,
         evaluator: Evaluator,
         planner: Planner,
@@ -91,10 +91,10 @@ class Engine:
     ) -> None:
         self.config = config
         self.evaluator = evaluator
-        self.committer = Committer(store, planner, clock, monotonic)
+        self.committer = Committer(database, planner, clock, monotonic)
         self.counter_pipeline: CounterPipelinePort | None = None
         """The optional second loop, which evaluates request counters and has its own incidents. Set after the start."""
-        self._store = store
+        self._database = database
         self._clock = clock
         self._monotonic = monotonic
         self._started_at = monotonic()
@@ -153,7 +153,7 @@ class Engine:
     async def open(
         cls,
         config: CfaConfig,
-        store: StateStore,
+        database: EngineDatabase,
         feed: Feed,
         factory: type[Evaluator],
         routes: Routes | tuple[str, ...],
@@ -161,7 +161,7 @@ class Engine:
     ) -> Self:
         """Restore the engine from its newest readable snapshot, or create a new one if there is none."""
         planner = Planner(routes, config.region, config.inventory)
-        snapshots = await store.run(store.snapshots)
+        snapshots = await database.run(database.snapshots)
         for snapshot in snapshots:
             # ``judgement`` is the serialised evaluator, and ``answered`` the serialised ``responding_cells``.
             try:
@@ -170,14 +170,14 @@ class Engine:
             except ValueError as error:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
                 continue
-            engine = cls(config, store, feed, evaluator, planner, **clocks)
+            engine = cls(config, database, feed, evaluator, planner, **clocks)
             engine._continue_from(snapshot, cells)
             break
         else:
             if snapshots:
                 detail = "no snapshot is readable; open incidents begin again"
                 TROUBLES.report(TroubleKind.STATE_LOST, "alarm engine", detail)
-            engine = cls(config, store, feed, factory(config), planner, **clocks)
+            engine = cls(config, database, feed, factory(config), planner, **clocks)
             engine.missed_entries.set()
         await engine._load_stored_state()
         return engine
@@ -191,18 +191,18 @@ class Engine:
 
     async def _load_stored_state(self) -> None:
         """Load the state that a snapshot does not hold, and the state that was stored after the snapshot was taken."""
-        store = self._store
+        database = self._database
         evaluator = self.evaluator
         evaluator.started_at = self._clock()
         # A job's state is stored at each ping, so it may be newer than the one in the snapshot.
-        evaluator.jobs.load_newer(await store.run(store.job_states, self.config.jobs))
+        evaluator.jobs.load_newer(await database.run(database.job_states, self.config.jobs))
         self._replay = Replay(
-            committed_cursor=await store.run(store.committed_cursor),
-            committed_at=await store.run(store.meta, "received_at"),
+            committed_cursor=await database.run(database.committed_cursor),
+            committed_at=await database.run(database.meta, "received_at"),
             # Restoring a backup sets this mark, and ``_finish_catching_up`` clears it.
-            is_from_backup=bool(await store.run(store.meta, "restore_unseen")),
+            is_from_backup=bool(await database.run(database.meta, "restore_unseen")),
         )
-        recent_outages = await store.run(store.outages, self._received_at - MEMORY_SECONDS)
+        recent_outages = await database.run(database.outages, self._received_at - MEMORY_SECONDS)
         evaluator.recorder.load(recent_outages)
         if self._replay.is_from_backup:
             evaluator.jobs.record_restore()
@@ -210,7 +210,7 @@ class Engine:
             self._merged_feed.on_missed_entries = self.missed_entries.set
             self._merged_feed.resume(self.cursor, self._received_at)
         last_applied_action = evaluator.triage.applied
-        self._actions.load_for_replay(await store.run(store.actions_after, last_applied_action))
+        self._actions.load_for_replay(await database.run(database.actions_after, last_applied_action))
 
     # --- For the API and the background tasks ---
 
@@ -357,7 +357,7 @@ class Engine:
         if self._actions.queued.is_set():
             await self._apply_queued_actions()
         await self._step_jobs()
-        if self._repairs_seen < self._store.repairs:
+        if self._repairs_seen < self._database.repairs:
             await self._restore_lost_rows()
 
     async def _tick(self) -> None:
@@ -440,7 +440,7 @@ class Engine:
         if has_numbering_restarted:
             self.feed_gaps += 1
             logger.warning("the collector's ledger was replaced: going back from entry %d to %d", self.cursor, oldest)
-            await self._store.run(self._store.forget_cursor)
+            await self._database.run(self._database.forget_cursor)
             self._replay.committed_cursor = 0
         elif self.cursor > 0:  # on the very first read, a feed that begins later is not a gap
             self.feed_gaps += 1
@@ -448,7 +448,7 @@ class Engine:
                 "the collector's entries %d to %d expired before they were read", self.cursor + 1, oldest - 1
             )
         if oldest > self.cursor + 1:
-            await self._store.run(self._store.set_missed_entries, has_missed=True)
+            await self._database.run(self._database.set_missed_entries, has_missed=True)
             self.missed_entries.set()
         self.cursor = oldest - 1
 
@@ -475,7 +475,7 @@ class Engine:
         rejection = self._actions.check(action, at)
         stored = None
         if rejection is not None and rejection.reason == "unknown_incident":
-            stored = await self._store.run(self._store.incident, action.subject)
+            stored = await self._database.run(self._database.incident, action.subject)
             if stored is not None:
                 rejection = self._check_stored_incident(action, stored, rejection)
         if rejection is not None:
@@ -575,7 +575,7 @@ class Engine:
 
     async def _restore_lost_rows(self) -> None:
         """After the database was repaired, store again what the evaluator knows."""
-        self._repairs_seen = self._store.repairs
+        self._repairs_seen = self._database.repairs
         self.evaluator.recorder.record_loss()
         incidents = tuple((incident.opened_at, incident) for incident in self.evaluator.incidents())
         jobs = {name: job.state for name, job in self.evaluator.jobs.jobs.items()}
@@ -592,7 +592,7 @@ class Engine:
             return
         self._replay.is_finished = True
         is_from_backup = self._replay.is_from_backup
-        stored = await self._store.run(self._store.open_incidents)
+        stored = await self._database.run(self._database.open_incidents)
         if is_from_backup:
             # Mark the firing alerts as possibly out of date; see ``_is_failing``.
             self.evaluator.triage.record_restore(max(self.now(), self._clock()))

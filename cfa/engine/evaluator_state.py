@@ -49,7 +49,7 @@ from fivenines_core.wire.marks import NEVER
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.request_failures import RequestFailureDetector
-    from cfa.detectors.store.table_probes import TableProbeDetector
+    from cfa.detectors.table_probes.table_probes import TableProbeDetector
     from cfa.detectors.traffic.detector import TrafficDetector
 
 
@@ -184,7 +184,7 @@ class EvaluatorState:
     def require_tables(self) -> "TableProbeDetector":
         """Return ``tables``, which is created if need be."""
         if self.tables is None:
-            from cfa.detectors.store.table_probes import TableProbeDetector  # noqa: PLC0415
+            from cfa.detectors.table_probes.table_probes import TableProbeDetector  # noqa: PLC0415
 
             self.tables = TableProbeDetector(
                 config=self.config,

@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.ledger_counts import KIND, LedgerCounts
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -42,30 +42,30 @@ class StatisticsRebuilder:
     def __init__(
         self,
         engine: Engine,
-        store: StateStore,
+        database: EngineDatabase,
         ledgers: Sequence[CollectorClient],
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._engine = engine
-        self._store = store
+        self._database = database
         self._ledgers = ledgers
         self._clock = clock
 
     async def run(self) -> None:
         """Rebuild whenever entries were missed, until cancelled."""
         engine = self._engine
-        store = self._store
-        if await store.run(store.has_missed_entries):
+        database = self._database
+        if await database.run(database.has_missed_entries):
             engine.missed_entries.set()
         while True:
             await engine.missed_entries.wait()
             engine.missed_entries.clear()
             # The mark stays in the database until a snapshot holds the result, so that a restart rebuilds again.
-            await store.run(store.set_missed_entries, has_missed=True)
+            await database.run(database.set_missed_entries, has_missed=True)
             await self._wait_for_feed()
             await self._rebuild_with_retries()
             await engine.wait_for_snapshot()
-            await store.run(store.set_missed_entries, has_missed=False)
+            await database.run(database.set_missed_entries, has_missed=False)
 
     async def _wait_for_feed(self) -> None:
         """Wait until the engine has read the feed's older entries, whose results would otherwise be counted twice.

@@ -25,7 +25,7 @@ from cfa.fire_drills.rules import (
     view,
 )
 from cfa.incidents.incident import Incident
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import gauge
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 
@@ -49,13 +49,13 @@ class FireDrillRunner(Collector):
         self,
         config: FireDrill | None,
         region: str,
-        store: StateStore,
+        database: EngineDatabase,
         committer: Committer,
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._scheduled, self._config = config is not None, config or FireDrill()
-        self._region, self._store, self._committer, self._clock = region, store, committer, clock
+        self._region, self._database, self._committer, self._clock = region, database, committer, clock
         self._latest_drill: dict[str, Any] | None = None
 
     async def run(self) -> None:
@@ -67,7 +67,7 @@ class FireDrillRunner(Collector):
     async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""
         now, real_pages = self._clock(), await self._real_pages()
-        latest = await self._store.poll(self._store.fire_drills)
+        latest = await self._database.poll(self._database.fire_drills)
         drill, deliveries = latest[0] if latest else (None, [])
         if drill is not None and drill.state == "open":
             end = end_drill_if_due(self._config, drill, real_pages, now)
@@ -79,7 +79,7 @@ class FireDrillRunner(Collector):
             await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
             if any(delivery.delivered_at is None for delivery in deliveries) or drill.state == "open":
-                await self._store.run(self._store.abandon_test_pages, now)
+                await self._database.run(self._database.abandon_test_pages, now)
             if now - (drill.closed_at or now) < SETTLED_SECONDS:
                 await self._committer.decide(
                     lambda incidents: update_late_tickets(self._config, drill, deliveries, incidents, now),
@@ -88,14 +88,14 @@ class FireDrillRunner(Collector):
             self._latest_drill = view(self._config, drill, deliveries, now)
 
     async def _real_pages(self) -> list[Incident]:
-        return [incident for incident in await self._store.poll(self._store.open_incidents) if incident.paged_at]
+        return [incident for incident in await self._database.poll(self._database.open_incidents) if incident.paged_at]
 
     # --- HTTP endpoints ---
 
     async def list_drills(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/fire-drills``: the schedule and the drills, newest first."""
         now = self._clock()
-        drills = await self._store.run(self._store.fire_drills, MAX_LISTED)
+        drills = await self._database.run(self._database.fire_drills, MAX_LISTED)
         shown = [view(self._config, drill, deliveries, now) for drill, deliveries in drills]
         return json_response({**self.view(), "drills": shown})
 
@@ -109,7 +109,7 @@ class FireDrillRunner(Collector):
             raise RequestRejected(
                 409, "real_page", f"{real_pages[0].id} is open; a drill cannot start during a real page"
             )
-        latest = await self._store.run(self._store.fire_drills)
+        latest = await self._database.run(self._database.fire_drills)
         last = latest[0][0] if latest else None
         if last is not None and last.state == "open":
             raise RequestRejected(409, "exists", f"{last.id} is running; acknowledge it, or wait until it ends")

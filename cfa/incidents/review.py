@@ -31,7 +31,7 @@ from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
 MAX_WAIT_FOR_PROBES_SECONDS = 60.0
-"""Only a mild fault takes the probes this long (:mod:`cfa.detectors.store.affected_tables`)."""
+"""Only a mild fault takes the probes this long (:mod:`cfa.detectors.table_probes.affected_tables`)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -29,7 +29,7 @@ from cfa.pagerduty.rules import (
     worse_since,
 )
 from cfa.pagerduty.schedule import Schedule
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 
 POLL_SECONDS = 1.0
 _KINDS_THAT_REACH_PAGERDUTY = ("pagerduty", "apprise")
@@ -39,12 +39,12 @@ class AcknowledgementReader:
     """The background task for the destination ``name``. ``settings`` has its API key."""
 
     def __init__(
-        self, name: str, settings: Destination, engine: Engine, store: StateStore, monotonic: Callable[[], float]
+        self, name: str, settings: Destination, engine: Engine, database: EngineDatabase, monotonic: Callable[[], float]
     ) -> None:
         self._name = name
         self._engine = engine
         self._planner = engine.committer.planner
-        self._store = store
+        self._database = database
         self._monotonic = monotonic
         self._client = PagerDutyClient(settings, monotonic)
         self._key_status = KeyStatus(name)
@@ -136,7 +136,7 @@ class AcknowledgementReader:
     async def _deliveries(self, page: Page) -> list[tuple[float, Notification]]:
         """Return the destination's messages about the page's incident, each with the time of its delivery."""
         name_for = self._planner.routes.name_for
-        deliveries = await self._store.run(self._store.delivered_pager_events, page.incident)
+        deliveries = await self._database.run(self._database.delivered_pager_events, page.incident)
         return [(at, sent) for at, sent in deliveries if name_for(sent.destination, sent.address) == self._name]
 
     async def _ask(self, page: Page, names: set[str]) -> list[Acknowledgement]:

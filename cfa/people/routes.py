@@ -18,7 +18,7 @@ from cfa.messages.compose import describe_incident
 from cfa.messages.message import Message, MessageContext
 from cfa.messages.narrowing import narrowed
 from cfa.people.links import LinkSigner, covered_alerts
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.state.people_rows import LINK_SECONDS
 from fivenines_core.io.access import READ_METHODS, AccessPolicy
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
@@ -46,11 +46,11 @@ class PeopleApi:
     def __init__(
         self,
         engine: Engine,
-        store: StateStore,
+        database: EngineDatabase,
         access: AccessPolicy,
         submit: Callable[[OperatorAction], Awaitable[object]],
     ) -> None:
-        self._engine, self._store, self._access, self._submit = engine, store, access, submit
+        self._engine, self._database, self._access, self._submit = engine, database, access, submit
         self._failures: deque[float] = deque(maxlen=MAX_FAILURES_PER_MINUTE)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -77,7 +77,7 @@ class PeopleApi:
                 raise RequestRejected(403, "other_name", f"by must be the name of the signed-in user, {user.name}")
 
     async def _session_user(self, request: web.Request) -> User | None:
-        return await self._store.run(self._store.use_session, _session_of(request), self._engine.real_time())
+        return await self._database.run(self._database.use_session, _session_of(request), self._engine.real_time())
 
     async def _user(self, request: web.Request) -> User:
         if user := await self._session_user(request):
@@ -87,26 +87,28 @@ class PeopleApi:
     # --- Users and sessions ---
 
     async def _list_users(self, _: web.Request) -> web.Response:
-        return json_response({"users": await self._store.run(self._store.users)})
+        return json_response({"users": await self._database.run(self._database.users)})
 
     async def _add_user(self, request: web.Request) -> web.Response:
         body, now = await json_body(request, NewUser), self._engine.real_time()
         name = body.name.strip()
         if not (name.strip(".") and name.isprintable() and len(name) <= MAX_AUTHOR_CHARACTERS):
             raise RequestRejected(422, "bad_value", f"a name needs 1 to {MAX_AUTHOR_CHARACTERS} printable characters")
-        user, link = await self._store.run(self._store.add_user, name, body.role, now)
+        user, link = await self._database.run(self._database.add_user, name, body.role, now)
         url = f"{self._engine.config.console_url.rstrip('/')}/signin/{link}"
         return json_response({"name": user.name, "role": user.role, "url": url, "expires_at": now + LINK_SECONDS}, 201)
 
     async def _remove_user(self, request: web.Request) -> web.Response:
         name = request.match_info["name"].strip()
-        if not await self._store.run(self._store.remove_user, name):
+        if not await self._database.run(self._database.remove_user, name):
             raise RequestRejected(404, "unknown_user", f"there is no user {name!r}; see: fivenines users")
         return json_response({"name": name})
 
     async def _sign_in(self, request: web.Request) -> web.Response:
         body, at = await json_body(request, LinkRequest), time.monotonic()
-        result = await self._store.run(self._store.open_link, body.link, self._engine.real_time(), confirm=body.confirm)
+        result = await self._database.run(
+            self._database.open_link, body.link, self._engine.real_time(), confirm=body.confirm
+        )
         if isinstance(result, str):
             # A valid link always works: it cannot be guessed, and a stranger must not lock out who is on call.
             if sum(at - failed_at < 60 for failed_at in self._failures) >= MAX_FAILURES_PER_MINUTE:
@@ -123,7 +125,7 @@ class PeopleApi:
         return json_response(User("", "operator"))
 
     async def _sign_out(self, request: web.Request) -> web.Response:
-        await self._store.run(self._store.end_session, _session_of(request))
+        await self._database.run(self._database.end_session, _session_of(request))
         return json_response({})
 
     # --- One tap ---
@@ -160,9 +162,9 @@ class PeopleApi:
         return describe_incident(narrowed(incident, services, now), context, now)
 
     async def _open_link(self, text: str) -> tuple[Notification, list[AlertStatus]]:
-        store, engine = self._store, self._engine
-        link = LinkSigner(await store.run(store.signing_key), ()).verify(text)
-        if link is None or (sent := await store.run(store.notification, *link[:4])) is None:
+        database, engine = self._database, self._engine
+        link = LinkSigner(await database.run(database.signing_key), ()).verify(text)
+        if link is None or (sent := await database.run(database.notification, *link[:4])) is None:
             raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
         # The message was dated by the collector's clock, which may be ahead of this machine's.
         if max(engine.real_time(), engine.now()) >= link.expires_at:

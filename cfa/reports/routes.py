@@ -18,7 +18,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import edition_name, list_editions, media_type
 from cfa.reports.publishing.schedule import next_due_at
 from cfa.services.live import LiveUptime
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.uptime.part_book import divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import counted_form
@@ -32,8 +32,10 @@ MAX_LISTINGS = 2
 class ReportsApi:
     """Handlers for the report routes. The application's middleware has already checked access."""
 
-    def __init__(self, config: CfaConfig, store: StateStore, uptime: LiveUptime, clock: Callable[[], float]) -> None:
-        self._config, self._store, self._uptime, self._clock = config, store, uptime, clock
+    def __init__(
+        self, config: CfaConfig, database: EngineDatabase, uptime: LiveUptime, clock: Callable[[], float]
+    ) -> None:
+        self._config, self._database, self._uptime, self._clock = config, database, uptime, clock
         self._computing = asyncio.Lock()
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
 
@@ -45,9 +47,9 @@ class ReportsApi:
             period = Period.parse(request.query.get("week", ""), report.time_zone)
         except ValueError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
-        store = self._store
+        database = self._database
         async with self._ordering(report, period) as order:
-            extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
+            extra = {"time_to_page": summary(await database.run(database.times_to_page, period.start, period.end))}
             body = await run_in_child("as_json", order, {} if report.content else extra)
         return web.Response(body=body, content_type="application/json")
 
@@ -99,7 +101,7 @@ class ReportsApi:
         async with self._computing:
             order = Order(self._config, report, period, self._clock())
             try:
-                yield await with_engine_state(order, self._store, self._uptime.record)
+                yield await with_engine_state(order, self._database, self._uptime.record)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
 
@@ -113,7 +115,9 @@ class ReportsApi:
         if self._listing.locked():
             raise web.HTTPServiceUnavailable(text="the incidents are being read; try again in a moment")
         async with self._listing:
-            return json_response({"incidents": await load_incidents(self._store, self._config.inventory, since, until)})
+            return json_response(
+                {"incidents": await load_incidents(self._database, self._config.inventory, since, until)}
+            )
 
     async def get_record(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/outages?since=``: the outages, watched time and planned work behind every uptime."""

@@ -22,7 +22,7 @@ from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_shares
 from cfa.services.refresh import BackgroundRefresh
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.spans import Span, clip, subtract, union
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.estimate import LedgerShares
@@ -58,9 +58,9 @@ class _Basis(NamedTuple):
 class LiveUptime:
     """The source of the book for the API and for reports. A slow ledger delays no request for long."""
 
-    def __init__(self, engine: Engine, store: StateStore, ledgers: Sequence[CollectorClient] = ()) -> None:
+    def __init__(self, engine: Engine, database: EngineDatabase, ledgers: Sequence[CollectorClient] = ()) -> None:
         self._engine = engine
-        self._store = store
+        self._database = database
         self._ledgers = CombinedLedgers(ledgers) if ledgers else None
         self.maintenance = MaintenanceLog()
         self._exclusions: list[LedgerExclusion] = []
@@ -83,7 +83,7 @@ class LiveUptime:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
         await self._read_journal()
         is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
-        stored = () if is_in_memory else await self._store.run(self._store.outages, since)
+        stored = () if is_in_memory else await self._database.run(self._database.outages, since)
         record = self._record(since, self._engine.now()).with_outages(stored)
         # The engine goes on changing its outages and watched times, so the report gets copies.
         outages = {service: dict(by_id) for service, by_id in record.outages.items()}
@@ -121,7 +121,7 @@ class LiveUptime:
         """
         is_log_behind = self.maintenance.applied != self._engine.evaluator.triage.applied
         if is_log_behind:
-            journal = await self._store.run(self._store.actions_after, self.maintenance.applied)
+            journal = await self._database.run(self._database.actions_after, self.maintenance.applied)
             # Another request may have added some of these actions while this one waited for the database.
             self.maintenance.extend([each for each in journal if each.number > self.maintenance.applied])
 

@@ -9,7 +9,7 @@ import aiohttp
 import msgspec
 
 from cfa.config.destinations import Pair
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import Changes, ReplicaPosition
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session
@@ -25,9 +25,11 @@ MAX_COPY_BYTES = 1024 * 1024 * 1024
 class Follower:
     """The standby's replication client. A full copy is applied atomically, so a partial one is never used."""
 
-    def __init__(self, pair: Pair, store: StateStore, *, monotonic: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, pair: Pair, database: EngineDatabase, *, monotonic: Callable[[], float] = time.monotonic
+    ) -> None:
         self._pair = pair
-        self._store = store
+        self._database = database
         self._monotonic = monotonic
         tls = client_tls(pair.ca_file) if pair.ca_file else None
         self._session = http_session(tls)
@@ -59,7 +61,7 @@ class Follower:
 
     async def sync(self) -> None:
         """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
-        position = await self._store.run(self._store.position)
+        position = await self._database.run(self._database.position)
         changes = await self._fetch_changes(
             position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0
         )
@@ -91,7 +93,7 @@ class Follower:
             position = ReplicaPosition(
                 source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch
             )
-            await self._store.run(self._store.apply_changes, rows, position, full_copy=full_copy)
+            await self._database.run(self._database.apply_changes, rows, position, full_copy=full_copy)
 
     async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"

@@ -30,7 +30,7 @@ from cfa.messages.view import incident_view
 from cfa.standby.follower import Follower
 from cfa.standby.lease import Lease
 from cfa.standby.pings import relay_ping
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
@@ -55,11 +55,13 @@ MAX_LAG_SECONDS = 10.0
 class PairMember(Collector):
     """One engine of an active/standby pair: tracks its role, runs the work of that role and exports metrics on it."""
 
-    def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None, access: AccessPolicy) -> None:
+    def __init__(
+        self, config: CfaConfig, database: EngineDatabase, tls: ssl.SSLContext | None, access: AccessPolicy
+    ) -> None:
         assert config.pair is not None
         self._config, self._access = config, access
         self._pair = config.pair
-        self._store = store
+        self._database = database
         self._lease = Lease(
             config.feed_urls,
             f"judgement/{config.region}",
@@ -106,7 +108,7 @@ class PairMember(Collector):
 
     async def _follow(self, ready: asyncio.Event | None) -> None:
         """Run as the standby until the lease is acquired."""
-        self._follower = follower = Follower(self._pair, self._store)
+        self._follower = follower = Follower(self._pair, self._database)
         heartbeat = self._build_heartbeat(follower)
         try:
             async with listening(self._build_standby_app(), self._config.host, self._config.port):
@@ -142,7 +144,7 @@ class PairMember(Collector):
 
     async def _lead(self, work: Callable[["PairMember"], Coroutine[Any, Any, None]]) -> None:
         """Run as the active engine until the lease is lost."""
-        await self._store.run(self._store.become_primary, self._lease.epoch)
+        await self._database.run(self._database.become_primary, self._lease.epoch)
         self._is_leader = True
         self.takeovers += 1
         logger.warning("%s is the active alarm engine, epoch %d", self._pair.name, self._lease.epoch)
@@ -181,12 +183,12 @@ class PairMember(Collector):
             self._note_namesake(is_taken=request.query["name"] == self._pair.name)
         deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), MAX_WAIT_SECONDS)
         while True:
-            writes = self._store.write_count()
-            changes = await self._store.run(self._store.changes, after, active=self.active)
+            writes = self._database.write_count()
+            changes = await self._database.run(self._database.changes, after, active=self.active)
             left = deadline - asyncio.get_running_loop().time()
             if changes.rows or after > changes.newest or left <= 0:
                 return web.Response(body=msgspec.msgpack.encode(changes), content_type="application/msgpack")
-            while self._store.write_count() == writes and asyncio.get_running_loop().time() < deadline:
+            while self._database.write_count() == writes and asyncio.get_running_loop().time() < deadline:
                 await asyncio.sleep(POLL_SECONDS)
 
     def view(self) -> EnginePair:
@@ -235,7 +237,7 @@ class PairMember(Collector):
             return web.json_response(msgspec.to_builtins(body))
 
         async def incidents(_: web.Request) -> web.Response:
-            stored = await self._store.run(self._store.incidents)
+            stored = await self._database.run(self._database.incidents)
             return web.json_response(
                 {"incidents": [incident_view(incident, self._config.inventory) for incident in stored]}
             )

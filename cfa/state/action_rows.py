@@ -17,7 +17,7 @@ CREATE TABLE IF NOT EXISTS actions (
 
 
 class ActionRows:
-    """Mixin of :class:`cfa.state.database.StateStore` for operator actions. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase` for operator actions. Call it on the database's thread."""
 
     _db: sqlite3.Connection
 

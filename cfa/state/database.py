@@ -44,7 +44,7 @@ from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
 from cfa.uptime.record import RETENTION_SECONDS, RecordedOutage
 
-__all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
+__all__ = ["Commit", "EngineDatabase", "PendingNotification", "Snapshot"]
 
 ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
@@ -101,7 +101,7 @@ class Commit:
     order in which their entries were merged, and the stored order after position ``forget_runs_after`` is discarded
     first. ``tables`` holds the inputs that the pipeline for per-table request counters needs for a replay.
     ``jobs`` holds the state of each job that has pinged. ``has_seen_restore`` is true once the snapshot includes a
-    restore (:meth:`StateStore.mark_restored`).
+    restore (:meth:`EngineDatabase.mark_restored`).
     """
 
     cursor: int = 0
@@ -118,7 +118,7 @@ class Commit:
     has_seen_restore: bool = False
 
 
-class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, ReplicaRows):
+class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -143,7 +143,7 @@ class StateStore(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRo
         return self._file.repairs
 
     async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run one of this store's methods on its thread. If the file fails, it runs again on the copy in memory."""
+        """Run one of this database's methods on its thread. If the file fails, it runs again on the copy in memory."""
         return await asyncio.get_running_loop().run_in_executor(
             self._thread, self._call, partial(work, *args, **kwargs)
         )

@@ -28,7 +28,7 @@ REPORT_PREFIX = "report:"
 
 
 class FeatureRows:
-    """Mixin of :class:`cfa.state.database.StateStore`. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase`. Call it on the database's thread."""
 
     _db: sqlite3.Connection
 

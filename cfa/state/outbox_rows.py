@@ -25,7 +25,7 @@ _COUNT_ATTEMPT = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
 
 
 class OutboxRows:
-    """Mixin of :class:`cfa.state.database.StateStore` for the outbox. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase` for the outbox. Call it on the database's thread."""
 
     _db: sqlite3.Connection
 

@@ -21,7 +21,7 @@ LinkProblem = Literal["unknown", "used", "expired"]
 
 
 class PeopleRows:
-    """Mixin of :class:`cfa.state.database.StateStore` for people. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase` for people. Call it on the database's thread."""
 
     _db: sqlite3.Connection
 

@@ -50,7 +50,7 @@ class ReplicaPosition(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ReplicaRows:
-    """Mixin of :class:`cfa.state.database.StateStore` for replication. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase` for replication. Call it on the database's thread."""
 
     _db: sqlite3.Connection
     _keys: dict[str, str]

@@ -14,7 +14,7 @@ CREATE TABLE IF NOT EXISTS mailings (page TEXT PRIMARY KEY, body BLOB NOT NULL) 
 
 
 class SubscriptionRows:
-    """Mixin of :class:`cfa.state.database.StateStore` for subscriptions. Call it on the store's thread."""
+    """Mixin of :class:`cfa.state.database.EngineDatabase` for subscriptions. Call it on the database's thread."""
 
     _db: sqlite3.Connection
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.subscriptions.mailings import PageMailings
 from cfa.subscriptions.subscription import TOKEN_BYTES, Subscription, token_of
 from fivenines_core.io.troubles import TROUBLES
@@ -34,8 +34,8 @@ class MailingList:
 class SubscriptionBook:
     """The mailing ``lists`` by the name of their page, and the subscriptions that are ``to_confirm`` by token."""
 
-    def __init__(self, store: StateStore, pages: Sequence[StatusPage]) -> None:
-        self._store = store
+    def __init__(self, database: EngineDatabase, pages: Sequence[StatusPage]) -> None:
+        self._database = database
         self.lists = {page.name: MailingList(page, PageMailings(secret=secrets.token_hex())) for page in pages}
         self.to_confirm: dict[str, Subscription] = {}
         self.by_token: dict[str, Subscription] = {}
@@ -44,9 +44,9 @@ class SubscriptionBook:
 
     async def load(self) -> None:
         """Read what is stored. A damaged row is reported and left out, because the engine must start."""
-        store = self._store
-        restored_at = await store.run(store.meta, "restored_at")
-        for page, body in (await store.run(store.mailings)).items():
+        database = self._database
+        restored_at = await database.run(database.meta, "restored_at")
+        for page, body in (await database.run(database.mailings)).items():
             try:
                 mailings = msgspec.json.decode(body, type=PageMailings)
             except (msgspec.DecodeError, UnicodeDecodeError):
@@ -55,7 +55,7 @@ class SubscriptionBook:
             # What was queued at the time of a backup has been sent since.
             mailings.queue = [mailing for mailing in mailings.queue if mailing.at >= int(restored_at)]
             self.lists[page].mailings = mailings
-        for body in await store.run(store.subscribers):
+        for body in await database.run(database.subscribers):
             try:
                 subscription = msgspec.json.decode(body, type=Subscription)
             except (msgspec.DecodeError, UnicodeDecodeError):
@@ -127,7 +127,7 @@ class SubscriptionBook:
             subscription = self.by_token[token]
             if subscription.has_expired(now):
                 self._unindex(subscription)
-                await self._store.run(self._store.delete_subscriber, token)
+                await self._database.run(self._database.delete_subscriber, token)
 
     async def save(self, subscription: Subscription) -> None:
         """Store a changed subscription, unless it was forgotten while its mail was under way."""
@@ -136,13 +136,13 @@ class SubscriptionBook:
         self._unindex(subscription)
         self._index(subscription)
         row = (subscription.token, subscription.page, subscription.confirmed_at, msgspec.json.encode(subscription))
-        await self._store.run(self._store.save_subscriber, *row)
+        await self._database.run(self._database.save_subscriber, *row)
 
     async def save_mailings(self, mailing_list: MailingList) -> None:
         """Store a page's mailings if they have changed."""
         body = msgspec.json.encode(mailing_list.mailings)
         if body != mailing_list.stored_mailings:
-            await self._store.run(self._store.save_mailings, mailing_list.page.name, body)
+            await self._database.run(self._database.save_mailings, mailing_list.page.name, body)
             mailing_list.stored_mailings = body
 
     def _index(self, subscription: Subscription) -> None:

@@ -8,7 +8,7 @@ from prometheus_client.registry import Collector
 
 from cfa.api.status_page import StatusPageApi
 from cfa.engine.engine import Engine
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import counter, gauge
 from cfa.subscriptions.book import SubscriptionBook
 from cfa.subscriptions.routes import SubscriptionsApi
@@ -21,10 +21,12 @@ FORGET_EVERY_SECONDS = 600.0
 class Subscriptions(Collector):
     """The whole feature. While it is not configured, it sends nothing, and only looks after the stored addresses."""
 
-    def __init__(self, engine: Engine, store: StateStore, pages: StatusPageApi, permit: Callable[[], float]) -> None:
+    def __init__(
+        self, engine: Engine, database: EngineDatabase, pages: StatusPageApi, permit: Callable[[], float]
+    ) -> None:
         config = engine.config
         self._clock = engine.real_time
-        self.book = SubscriptionBook(store, config.status_pages)
+        self.book = SubscriptionBook(database, config.status_pages)
         self.api = SubscriptionsApi(config, self.book, engine.real_time)
         self._watcher = PageWatcher(engine, pages, self.book)
         self._sender: Sender | None = None

@@ -56,13 +56,13 @@ class BulkMetrics:
         """Make the gauges read the state of ``writer`` on every scrape."""
         from collector.bulk.senders import count_missing  # noqa: PLC0415 (loaded with the writer)
 
-        store = writer.store
-        self.series.set_function(lambda: len(store.admission.dictionary))
-        self.open_intervals.set_function(lambda: len(store.admission.open_intervals) + len(store.sealing))
-        self.log_bytes.set_function(lambda: store.log.size)
+        storage = writer.storage
+        self.series.set_function(lambda: len(storage.admission.dictionary))
+        self.open_intervals.set_function(lambda: len(storage.admission.open_intervals) + len(storage.sealing))
+        self.log_bytes.set_function(lambda: storage.log.size)
         self.feed_newest.set_function(lambda: writer.status.newest)
         self.writable.set_function(lambda: int(writer.status.healthy))
         self.missing.set_function(
-            lambda: sum(count_missing(s.seen) for s in list(store.admission.senders.by_name.values()))
+            lambda: sum(count_missing(s.seen) for s in list(storage.admission.senders.by_name.values()))
         )
-        self.dropped.set_function(lambda: sum(s.dropped for s in list(store.admission.senders.by_name.values())))
+        self.dropped.set_function(lambda: sum(s.dropped for s in list(storage.admission.senders.by_name.values())))

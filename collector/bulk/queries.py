@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, build_series, make_keys, split_keys
 from collector.bulk.senders import count_missing
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.column_batch import PLACES, encode_names
 from fivenines_core.wire.counts import OUTCOMES
@@ -24,44 +24,44 @@ from fivenines_core.wire.totals import TotalKey, Totals, key_of
 PAGE_MAX = 65_536
 
 
-def read_intervals(store: CounterStore, start: float, end: float, table: str) -> list[IntervalRow]:
+def read_intervals(storage: CounterStorage, start: float, end: float, table: str) -> list[IntervalRow]:
     """Return a table's rows for the intervals that begin in ``[start, end)``.
 
     Each comes from the interval's newest sealed version or, if there is none, from the counts so far (version 0).
     """
     first = interval_of(start)
-    ids = store.admission.dictionary.find_table_ids(table)
+    ids = storage.admission.dictionary.find_table_ids(table)
     if not len(ids):
         return []
-    sealed = store.sealed.starts(first, end)
-    open_starts = set(store.admission.open_intervals) | set(store.sealing)
+    sealed = storage.sealed.starts(first, end)
+    open_starts = set(storage.admission.open_intervals) | set(storage.sealing)
     rows = []
     for at in sorted({*sealed, *(s for s in open_starts if first <= s < end)}):
-        if at in store.sealed.newest:
-            version, counts, counted_ids = store.sealed.read_rows(at, ids)
+        if at in storage.sealed.newest:
+            version, counts, counted_ids = storage.sealed.read_rows(at, ids)
         else:
-            version, counts, counted_ids = 0, _read_unsealed(store, at, ids), ids
-        rows += _build_rows(store, at, version, counts, counted_ids)
+            version, counts, counted_ids = 0, _read_unsealed(storage, at, ids), ids
+        rows += _build_rows(storage, at, version, counts, counted_ids)
     return rows
 
 
-def read_totals(store: CounterStore, start: float, end: float) -> Totals:
+def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
     """Return every table's outcome counts, summed over the intervals that begin in ``[start, end)``.
 
     There is one row for each ``TotalKey`` (a table with its source and operation). The rows have version 0 if any of
     the intervals is still open.
     """
     first, combined, version = interval_of(start), IntervalCounts(), 1
-    for at in {*store.admission.open_intervals, *store.sealing, *store.sealed.newest}:
+    for at in {*storage.admission.open_intervals, *storage.sealing, *storage.sealed.newest}:
         if not first <= at < end:
             continue
-        unsealed = store.admission.open_intervals.get(at) or store.sealing.get(at)
-        if at in store.sealed.newest:
-            combined.merge(store.sealed.read_outcomes(at))
+        unsealed = storage.admission.open_intervals.get(at) or storage.sealing.get(at)
+        if at in storage.sealed.newest:
+            combined.merge(storage.sealed.read_outcomes(at))
         elif unsealed is not None:
             combined.merge(IntervalCounts(dict(unsealed.columns)))
             version = 0
-    used, dictionary = combined.used_ids(), store.admission.dictionary
+    used, dictionary = combined.used_ids(), storage.admission.dictionary
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
     base_key_numbers: dict[TotalKey, int] = {}
     base_key_of_shape = [
@@ -84,16 +84,16 @@ def read_totals(store: CounterStore, start: float, end: float) -> Totals:
     return Totals("tables", keys, np.arange(len(keys)), np.full(len(keys), first), np.full(len(keys), version), counts)
 
 
-def _read_unsealed(store: CounterStore, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:
+def _read_unsealed(storage: CounterStorage, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:
     total = {column: np.zeros(len(ids), np.int64) for column in PLACES}
-    for unsealed in (store.admission.open_intervals.get(start), store.sealing.get(start)):
+    for unsealed in (storage.admission.open_intervals.get(start), storage.sealing.get(start)):
         for column, counts in (unsealed or IntervalCounts()).select(ids).items():
             total[column] += counts
     return total
 
 
 def _build_rows(
-    store: CounterStore, start: int, version: int, counts: dict[str, NDArray[np.int64]], ids: NDArray[np.uint32]
+    storage: CounterStorage, start: int, version: int, counts: dict[str, NDArray[np.int64]], ids: NDArray[np.uint32]
 ) -> list[IntervalRow]:
     zeros = np.zeros(len(ids), np.int64)
     columns = [counts.get(column, zeros).tolist() for column in PLACES]
@@ -102,7 +102,7 @@ def _build_rows(
         if any(row_counts):
             latency = tuple(row_counts[len(OUTCOMES) :])
             outcomes = {outcome: count for outcome, count in zip(OUTCOMES, row_counts, strict=False) if count}
-            series = store.admission.dictionary.series(number)
+            series = storage.admission.dictionary.series(number)
             rows.append(
                 IntervalRow(
                     series=series,
@@ -115,9 +115,9 @@ def _build_rows(
     return rows
 
 
-def encode_series_page(store: CounterStore, first: int, limit: int) -> bytes:
+def encode_series_page(storage: CounterStorage, first: int, limit: int) -> bytes:
     """Encode up to ``limit`` series from id ``first`` on as a names frame with the collector's ids."""
-    dictionary = store.admission.dictionary
+    dictionary = storage.admission.dictionary
     keys = dictionary.keys(first, first + min(limit, PAGE_MAX))
     tables, shapes = split_keys(keys)
     page_shapes = [dictionary.shapes.values[shape] for shape in shapes.tolist()]
@@ -127,12 +127,12 @@ def encode_series_page(store: CounterStore, first: int, limit: int) -> bytes:
     return encode_names(("collector", "collector", "collector"), numbers, [("table", names), *columns])
 
 
-def list_senders(store: CounterStore) -> list[dict[str, object]]:
+def list_senders(storage: CounterStorage) -> list[dict[str, object]]:
     """Return each known sender with its received and missing batches, and the number of counts that it dropped."""
     return [
         {
             "host": sender.host, "zone": sender.zone, "boot": sender.boot, "last_at": sender.last_at, "newest": sender.seen[-1][1] if sender.seen else 0,
             "missing": count_missing(sender.seen), "seen": sender.seen[-100:], "dropped": sender.dropped,
         }
-        for sender in list(store.admission.senders.by_name.values())
+        for sender in list(storage.admission.senders.by_name.values())
     ]  # fmt: skip

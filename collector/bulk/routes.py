@@ -157,16 +157,16 @@ class CountersApi:
                 pass
         newest = writer.status.newest
         try:
-            body = await self._run_in(self._feed_thread, lambda: writer.store.log.read(after, FEED_BYTES))
+            body = await self._run_in(self._feed_thread, lambda: writer.storage.log.read(after, FEED_BYTES))
         except FileNotFoundError:
             return self._gone_response(writer, "older entries are not kept any more")
-        oldest = writer.store.log.oldest()
+        oldest = writer.storage.log.oldest()
         if after < newest and (oldest is None or after < oldest - 1):
             return self._gone_response(writer, "older entries are not kept any more")
         return _frames_response(body)
 
     def _gone_response(self, writer: CounterWriter, detail: str) -> web.Response:
-        oldest = writer.store.log.oldest()
+        oldest = writer.storage.log.oldest()
         return json_response(
             {"error": "gone", "detail": f"after: {detail}", "oldest": oldest or writer.status.newest + 1}, status=410
         )
@@ -175,7 +175,7 @@ class CountersApi:
         first, limit = query.parse_counters_page(request.query, queries.PAGE_MAX)
         writer = await self.get_writer()
         return _frames_response(
-            await self._run_in(self._query_thread, lambda: queries.encode_series_page(writer.store, first, limit))
+            await self._run_in(self._query_thread, lambda: queries.encode_series_page(writer.storage, first, limit))
         )
 
     async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
@@ -185,20 +185,20 @@ class CountersApi:
         writer = await self.get_writer()
         return json_response(
             await self._run_in(
-                self._query_thread, lambda: queries.read_intervals(writer.store, span.start, span.end, table)
+                self._query_thread, lambda: queries.read_intervals(writer.storage, span.start, span.end, table)
             )
         )
 
     async def _get_totals(self, request: web.Request) -> web.StreamResponse:
         span, writer = query.parse_span(request.query), await self.get_writer()
         body = await self._run_in(
-            self._totals_thread, lambda: queries.read_totals(writer.store, span.start, span.end).encode()
+            self._totals_thread, lambda: queries.read_totals(writer.storage, span.start, span.end).encode()
         )
         return web.Response(body=body, content_type="application/json")
 
     async def _get_senders(self, _request: web.Request) -> web.StreamResponse:
         writer = await self.get_writer()
-        return json_response(await self._run_in(self._query_thread, lambda: queries.list_senders(writer.store)))
+        return json_response(await self._run_in(self._query_thread, lambda: queries.list_senders(writer.storage)))
 
     async def _run_in(self, threads: ThreadPoolExecutor, work: Callable[[], Any]) -> Any:
         return await asyncio.get_running_loop().run_in_executor(threads, work)

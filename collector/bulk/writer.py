@@ -19,7 +19,7 @@ from typing import Any, TypeVar, cast
 
 from collector.bulk.admission import OPEN_INTERVALS_MAX, AdmissionLimits, Decision
 from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from collector.ledger.file import LedgerError
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.write_thread import WriterStatus, WriteThread
@@ -62,7 +62,7 @@ class CounterWriterStatus(WriterStatus):
 class _CounterJob:
     future: asyncio.Future[Any]
     body: bytes | None = None
-    work: Callable[[CounterStore], Any] | None = None
+    work: Callable[[CounterStorage], Any] | None = None
 
     @property
     def size(self) -> int:
@@ -71,18 +71,18 @@ class _CounterJob:
 
 
 class CounterWriter:
-    """Owner of a collector's counter store. Create it with :meth:`open`; :meth:`close` finishes pending writes."""
+    """Owner of a collector's counter storage. Create it with :meth:`open`; :meth:`close` finishes pending writes."""
 
     def __init__(
-        self, store: CounterStore, settings: CounterSettings, *, clock: Callable[[], float] = time.time
+        self, storage: CounterStorage, settings: CounterSettings, *, clock: Callable[[], float] = time.time
     ) -> None:
-        self.store = store
-        self.status = CounterWriterStatus(newest=store.admission.cursor)
+        self.storage = storage
+        self.status = CounterWriterStatus(newest=storage.admission.cursor)
         self._settings = settings
         self._clock = clock
         self._waiting_bytes = 0
         self._broken = False
-        self._retention_clock = RetentionClock(store.admission.received_at)
+        self._retention_clock = RetentionClock(storage.admission.received_at)
         self._last_reseal_at = 0.0
         self._last_cleanup_at = 0.0
         self._thread = WriteThread[_CounterJob](
@@ -95,7 +95,7 @@ class CounterWriter:
     ) -> "CounterWriter":
         """Open a writer on ``folder``; raises :class:`LedgerError` if its contents are damaged."""
         limits = AdmissionLimits(series_max=settings.series_max, late_seconds=settings.late_seconds)
-        return cls(await asyncio.to_thread(CounterStore, folder, limits), settings, clock=clock)
+        return cls(await asyncio.to_thread(CounterStorage, folder, limits), settings, clock=clock)
 
     async def submit(self, body: bytes) -> Decision:
         """Ingest one frame, durable on return; raises :class:`BulkRejectedError`."""
@@ -107,7 +107,7 @@ class CounterWriter:
         finally:
             self._waiting_bytes -= len(body)
 
-    async def work(self, work: Callable[[CounterStore], T]) -> T:
+    async def work(self, work: Callable[[CounterStorage], T]) -> T:
         """Run ``work`` between two groups, on the writer's thread."""
         return cast("T", await self._thread.put(_CounterJob(self._thread.loop.create_future(), work=work)))
 
@@ -118,7 +118,7 @@ class CounterWriter:
     async def close(self) -> None:
         """Finish the pending writes, then stop the thread and close the files."""
         await self._thread.close()
-        self.store.close()
+        self.storage.close()
 
     # --- on the writer's thread -----------------------------------------------------------------------------------------------------
 
@@ -128,12 +128,12 @@ class CounterWriter:
             self._ingest(bodies)
         for job in jobs:
             if job.work is not None:
-                self._report_results([job], [self._attempt(partial(job.work, self.store))])
+                self._report_results([job], [self._attempt(partial(job.work, self.storage))])
 
     def _ingest(self, jobs: list[_CounterJob]) -> None:
         begin = time.perf_counter()
         bodies = [cast("bytes", job.body) for job in jobs]
-        results = self._attempt(lambda: self.store.apply(bodies, at=self._clock()))
+        results = self._attempt(lambda: self.storage.apply(bodies, at=self._clock()))
         if isinstance(results, BulkRejectedError) or (isinstance(results, Exception) and len(jobs) == 1):
             self._report_results(jobs, [results] * len(jobs))
         elif isinstance(results, Exception):
@@ -149,7 +149,7 @@ class CounterWriter:
         """
         try:
             if self._broken:
-                self.store.recover()
+                self.storage.recover()
                 self._broken = False
             return work()
         except (OSError, LedgerError) as error:
@@ -163,7 +163,7 @@ class CounterWriter:
             return error
 
     def _report_results(self, jobs: list[_CounterJob], results: list[Any], *, seconds: float | None = None) -> None:
-        self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, self.store.admission.cursor)
+        self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, self.storage.admission.cursor)
 
     # --- on the loop ----------------------------------------------------------------------------------------------------------------
 
@@ -200,12 +200,12 @@ class CounterWriter:
         due, retention_time = self._find_due(at), self._retention_clock.now(at, time.monotonic())
         for start in due:
             await self._seal(start)
-        if due or self.store.log.size_since(self.store.first_segment) > CHECKPOINT_BYTES:
+        if due or self.storage.log.size_since(self.storage.first_segment) > CHECKPOINT_BYTES:
             await self._checkpoint(retention_time)
         if at - self._last_cleanup_at >= FORGET_SECONDS:  # lists every file: a hundred thousand in a year
             self._last_cleanup_at = at
             await asyncio.to_thread(
-                self.store.sealed.forget, retention_time - self._settings.interval_retention_seconds
+                self.storage.sealed.forget, retention_time - self._settings.interval_retention_seconds
             )
 
     def _find_due(self, at: float) -> list[int]:
@@ -214,27 +214,27 @@ class CounterWriter:
         An interval that has never been sealed is due at once. An interval reopened by late counts is due once a minute,
         or sooner if the number of open intervals is close to its limit.
         """
-        open_starts = list(self.store.admission.open_intervals)
+        open_starts = list(self.storage.admission.open_intervals)
         finished = sorted(s for s in open_starts if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
         reseal = at - self._last_reseal_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2
         if reseal:
             self._last_reseal_at = at
-        return [start for start in finished if reseal or start not in self.store.sealed.newest]
+        return [start for start in finished if reseal or start not in self.storage.sealed.newest]
 
     async def _seal(self, start: int) -> None:
-        counts, through = await self.work(lambda store: store.begin_sealing(start))
+        counts, through = await self.work(lambda storage: storage.begin_sealing(start))
         try:
-            sealed = await asyncio.to_thread(self.store.seal, start, counts, through)
+            sealed = await asyncio.to_thread(self.storage.seal, start, counts, through)
         except BaseException:
-            await asyncio.shield(self.work(lambda store: store.abort_sealing(start, counts)))
+            await asyncio.shield(self.work(lambda storage: storage.abort_sealing(start, counts)))
             raise
-        await self.work(lambda store: store.finish_sealing(sealed))
+        await self.work(lambda storage: storage.finish_sealing(sealed))
         logger.info("counters: interval %d sealed as version %d", start, sealed.version)
         self.status.on_sealed(sealed.version)
 
     async def _checkpoint(self, at: float) -> None:
         pending = await self.work(
-            lambda store: store.begin_checkpoint(forget_before=at - 2 * self._settings.late_seconds)
+            lambda storage: storage.begin_checkpoint(forget_before=at - 2 * self._settings.late_seconds)
         )
-        await asyncio.to_thread(self.store.write_checkpoint, pending)
-        await self.work(lambda store: store.finish_checkpoint(pending, feed_bytes=self._settings.feed_bytes))
+        await asyncio.to_thread(self.storage.write_checkpoint, pending)
+        await self.work(lambda storage: storage.finish_checkpoint(pending, feed_bytes=self._settings.feed_bytes))

@@ -27,18 +27,18 @@ from collector.history.layout import DAY_SECONDS
 from collector.history.manifest import Manifest, ManifestError, ManifestFile
 from collector.history.plan import ManifestCatalog
 from collector.history.reading import History
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 from collector.ledger.file import HistoryUnavailable
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 
-def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:
+def audit_history(storage: HistoryStorage, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:
     """Read and check every file. ``recorded`` maps path to digest for the manifests listed in a ledger's SQLite file.
 
     Raises :class:`HistoryUnavailable` if the history cannot be read at all.
     """
-    paths = set(store.list())
-    manifests, removed = _load_manifests(store, paths, audit)
+    paths = set(storage.list())
+    manifests, removed = _load_manifests(storage, paths, audit)
     for path, digest in (recorded or {}).items():
         if path not in manifests and path in paths:
             continue  # damaged, and already reported
@@ -52,7 +52,7 @@ def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str]
         if not path.startswith("manifests/"):
             audit.add_finding("unknown_file", path, "no manifest names it: a reader of the folder would count it")
     live = {path: entry for path, entry in manifests.items() if layout.removal_marker_path(path) not in removed}
-    checker = _FileChecker(store, paths, audit)
+    checker = _FileChecker(storage, paths, audit)
     for path, entry in live.items():
         if entry.seconds != DAY_SECONDS:
             checker.check_hour(path, entry)
@@ -61,13 +61,13 @@ def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str]
     checker.check_days(live)
 
 
-def _load_manifests(store: HistoryStore, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
+def _load_manifests(storage: HistoryStorage, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
     manifests: dict[str, Manifest] = {}
     removed = {path for path in paths if path.endswith(".removed.json")}
     for path in sorted(candidate for candidate in paths - removed if candidate.startswith("manifests/")):
         audit.checked["manifests"] += 1
         try:
-            entry = manifest.decode(store.read(path))
+            entry = manifest.decode(storage.read(path))
         except (ManifestError, HistoryUnavailable, FileNotFoundError) as error:
             audit.add_finding("damaged_manifest", path, str(error))
             continue
@@ -97,8 +97,8 @@ Sums = dict[tuple[int, int], tuple[int, list[int]]]
 class _FileChecker:
     """Checks files against their manifests, and keeps the sums of intact files for checking the daily roll-ups."""
 
-    def __init__(self, store: HistoryStore, paths: set[str], audit: Audit) -> None:
-        self._store = store
+    def __init__(self, storage: HistoryStorage, paths: set[str], audit: Audit) -> None:
+        self._storage = storage
         self._paths = paths
         self._audit = audit
         self._sums: dict[str, Sums] = {}
@@ -159,7 +159,7 @@ class _FileChecker:
             self._audit.add_finding("file_missing", file.path, "a manifest names it")
             return None
         self._audit.checked["files"] += 1
-        data = self._store.read(file.path)
+        data = self._storage.read(file.path)
         if len(data) != file.bytes or hashlib.sha256(data).hexdigest() != file.sha256:
             problem = f"its SHA-256 differs from its manifest's ({len(data)} bytes, expected {file.bytes})"
             self._audit.add_finding("damaged_file", file.path, problem)
@@ -223,12 +223,12 @@ def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
             )
 
 
-def audit_index(folder: Path, store: HistoryStore, audit: Audit) -> None:
+def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
     """Recompute the index in ``folder``, if there is one, and report differences. A collector may be running."""
     path = folder / FILE_NAME
     if not path.exists():
         return
-    history = History(store)
+    history = History(storage)
     database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
     try:
         history.refresh()

@@ -28,7 +28,7 @@ from collector.history.index import HistoryIndex
 from collector.history.layout import DAY_SECONDS, ROLLUPS
 from collector.history.manifest import Manifest, ManifestError
 from collector.history.plan import ManifestCatalog, PlannedRead
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 from collector.history.sums import split_by_subject, table_to_totals
 from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, choose_rollup, compute_partial_counts
@@ -57,9 +57,9 @@ class History:
     """
 
     def __init__(
-        self, store: HistoryStore, index: HistoryIndex | None = None, *, span: tuple[int, int] | None = None
+        self, storage: HistoryStorage, index: HistoryIndex | None = None, *, span: tuple[int, int] | None = None
     ) -> None:
-        self.store = store
+        self.storage = storage
         self._index = index
         self.catalog = ManifestCatalog()
         self._loaded_paths: set[str] = set()
@@ -161,7 +161,8 @@ class History:
     def refresh(self) -> None:
         """Load new manifests, and forget those whose files retention removed.
 
-        Raises :class:`collector.history.store.HistoryUnavailable`, or :class:`collector.history.manifest.ManifestError`.
+        Raises :class:`collector.history.storage.HistoryUnavailable`, or
+        :class:`collector.history.manifest.ManifestError`.
         """
         with self._lock:
             paths = set(self._list_manifests())
@@ -170,8 +171,8 @@ class History:
             if gone & self._loaded_paths:
                 self.catalog, self._loaded_paths = ManifestCatalog(), set()
             new = sorted(path for path in paths - removed - gone - self._loaded_paths if path.endswith(".json"))
-            read_all = map if self.store.is_local else self._readers.map  # threads only slow small local reads down
-            bodies = dict(zip(new, read_all(self.store.read, new), strict=True))
+            read_all = map if self.storage.is_local else self._readers.map  # threads only slow small local reads down
+            bodies = dict(zip(new, read_all(self.storage.read, new), strict=True))
             for path, body in bodies.items():
                 self.catalog.add(path, manifest.decode(body))
             self._loaded_paths |= set(new)
@@ -180,7 +181,7 @@ class History:
             self._is_loaded = True
 
     def _list_manifests(self) -> list[str]:
-        paths = self.store.list("manifests")
+        paths = self.storage.list("manifests")
         if self._span is None:
             return paths
         first, last = map(layout.format_date, self._span)
@@ -212,7 +213,7 @@ class History:
         with self._lock:
             if path in self._file_cache:
                 return self._file_cache[path]
-        with self.store.open(path) as source:
+        with self.storage.open(path) as source:
             table = pq.ParquetFile(source).read(use_threads=False)
         if table.nbytes <= CACHED_FILE_BYTES_MAX:
             with self._lock:
@@ -315,7 +316,7 @@ class History:
     ) -> pa.Table:
         """Read the wanted rows of a file, skipping row groups that cannot contain any."""
         names = list(columns) if columns is not None else None
-        with self.store.open(path) as source:
+        with self.storage.open(path) as source:
             footer = self._footers.get(path, source)
             groups = footer.find_row_groups(where)
             table = pq.ParquetFile(source, metadata=footer.metadata).read_row_groups(

@@ -20,7 +20,7 @@ from collector.history.index import HistoryIndex
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
 from collector.history.manifest import Manifest, ManifestError
 from collector.history.reading import History
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.history.writing import HistoryWriter
 from collector.ingest.metrics import Metrics
 from collector.ledger.file import HistoryUnavailable, database_path, read_ledger_name, read_series
@@ -48,8 +48,8 @@ def open_history(
     if not config.history.enabled:
         return None
     url = config.history.url or str(config.data_dir / "history")
-    store = open_store(url, endpoint_url=config.history.endpoint_url, region=config.history.region)
-    return History(store, index, span=span)
+    storage = open_storage(url, endpoint_url=config.history.endpoint_url, region=config.history.region)
+    return History(storage, index, span=span)
 
 
 class HistoryMaintainer:
@@ -72,7 +72,7 @@ class HistoryMaintainer:
         self._history = history
         self._writer = writer
         self._metrics = metrics
-        self._history_writer = HistoryWriter(history.store)
+        self._history_writer = HistoryWriter(history.storage)
         self._dimensions = DimensionCodes()
         self._retention_clock = RetentionClock(writer.status.received_at)
         self._has_adopted_manifests = False
@@ -221,9 +221,9 @@ class HistoryMaintainer:
 def remove_files(history: History, manifest: Manifest, at: float) -> None:
     """Write the removal marker, then delete the manifest's files."""
     marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
-    history.store.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
+    history.storage.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
     for file in manifest.parts:
-        history.store.delete(file.path)
+        history.storage.delete(file.path)
 
 
 def _manifest_path(manifest: Manifest) -> str:

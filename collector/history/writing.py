@@ -13,7 +13,7 @@ import pyarrow as pa
 from collector.history import arrow, layout
 from collector.history.arrow import DimensionCodes, IntervalSlice
 from collector.history.manifest import Manifest, ManifestFile, SealedVersion
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
 
@@ -45,10 +45,10 @@ class ChainPosition:
 
 
 class HistoryWriter:
-    """Writes one ledger's files. Methods block for as long as the store takes."""
+    """Writes one ledger's files. Methods block for as long as the storage takes."""
 
-    def __init__(self, store: HistoryStore) -> None:
-        self._store = store
+    def __init__(self, storage: HistoryStorage) -> None:
+        self._storage = storage
 
     def write_hour(
         self,
@@ -106,9 +106,9 @@ class HistoryWriter:
     def _write_verified(self, kind: str, path: str, table: pa.Table, group_rows: int) -> ManifestFile:
         data = arrow.encode(table, group_rows=group_rows)
         digest = hashlib.sha256(data).hexdigest()
-        self._store.write(path, data)
-        if hashlib.sha256(self._store.read(path)).hexdigest() != digest:
-            raise HistoryUnavailable(f"{self._store.address}: {path} differs from what was written")
+        self._storage.write(path, data)
+        if hashlib.sha256(self._storage.read(path)).hexdigest() != digest:
+            raise HistoryUnavailable(f"{self._storage.address}: {path} differs from what was written")
         return ManifestFile(
             path=path,
             kind=kind,
@@ -140,5 +140,5 @@ class HistoryWriter:
             versions=versions,
             parts=tuple(files),
         ).with_digest()
-        self._store.write(path, manifest.encode())
+        self._storage.write(path, manifest.encode())
         return manifest

@@ -3,7 +3,7 @@
 import dataclasses
 from pathlib import Path
 
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger.file import FILE_NAME, database_path
 from fivenines.analysis.dataset import Dataset
 from fivenines.clients.records import INCIDENTS_FILE, Records
@@ -41,10 +41,10 @@ def from_files(path: str | Path, *, config: str | Path | None = None) -> Dataset
             f"{path} has no ledger: give a state folder such as .fivenines, a {FILE_NAME}, or a history"
         )
     history = settings.collector.history
-    store = open_store(
+    storage = open_storage(
         str(path if "://" in str(path) else folder), endpoint_url=history.endpoint_url, region=history.region
     )
-    return Dataset(dataclasses.replace(records, counts=store))
+    return Dataset(dataclasses.replace(records, counts=storage))
 
 
 def from_collector(

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from collector.gateway.folder import GatewayFolder
 from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, MAIN_CONTENTS, STATE, BackupError
@@ -110,13 +110,13 @@ def _mark_restored(unpacked: Path) -> tuple[dict[str, str], int]:
         # As after a power cut, the collector skips the cursors that the engine may have read from its memory, and
         # records the gap as unobserved.
         (unpacked / COLLECTOR / LEDGER_JOURNAL).touch(0o600)
-    database = unpacked / ENGINE / ENGINE_DATABASE
-    if not database.exists():
+    path = unpacked / ENGINE / ENGINE_DATABASE
+    if not path.exists():
         return {}, 0
     try:
-        with StateStore(database) as store:
-            store.mark_restored(time.time())
-            return {user.name: user.role for user in store.users()}, store.subscriber_count()
+        with EngineDatabase(path) as database:
+            database.mark_restored(time.time())
+            return {user.name: user.role for user in database.users()}, database.subscriber_count()
     except sqlite3.Error as error:
         raise BackupError(f"{ENGINE_DATABASE} cannot be prepared ({error}), so nothing was restored") from error
 

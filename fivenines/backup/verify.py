@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cfa.engine import snapshots
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger import schema
 from collector.ledger.file import database_path, read_ledger_name
 from collector.verify import verify
@@ -52,7 +52,7 @@ def unpack_and_verify(archive: Path, folder: Path, steps: Steps) -> Verified:
     if not database_path(folder / COLLECTOR).exists():
         return Verified(manifest, [], None)
     with steps("checking the ledger"):
-        history = None if manifest.remote_history else open_store(str(folder / HISTORY))
+        history = None if manifest.remote_history else open_storage(str(folder / HISTORY))
         audit = verify([(folder / COLLECTOR, history)])
     findings = [
         f"{finding.kind}: {finding.place}: {finding.detail}".replace(f"{folder}/", "")

@@ -26,7 +26,7 @@ from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
 from collector.history.retention import open_history
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 from collector.ledger.file import database_path
 from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
@@ -71,7 +71,7 @@ class Records:
     """
 
     config: CfaConfig
-    counts: CollectorConfig | HistoryStore | None = None
+    counts: CollectorConfig | HistoryStorage | None = None
     incidents: Path | str | None = None
 
     @classmethod
@@ -160,13 +160,13 @@ class Records:
 def _load_manifests(history: History) -> None:
     """Load a history's manifests. An empty local folder is taken to be the history of a collector that just started."""
     history.refresh()
-    store = history.store
+    storage = history.storage
     if (
         not history.catalog.ledgers()
-        and not store.list("manifests")
-        and not (Path(store.address).is_dir() and not store.list())
+        and not storage.list("manifests")
+        and not (Path(storage.address).is_dir() and not storage.list())
     ):
         raise FileNotFoundError(
-            f"no hour of a ledger in {store.address}: give what collector.history.url names (by default the folder history"
-            " in collector.data_dir). An hour is there about 15 minutes after its end"
+            f"no hour of a ledger in {storage.address}: give what collector.history.url names (by default the folder"
+            " history in collector.data_dir). An hour is there about 15 minutes after its end"
         )

@@ -10,9 +10,10 @@ from tests.ports import free_port
 
 OPTIONAL = {
     "canary": "dynamodb joining probes.function reporting.jetstream",
-    "cfa": "bulk deployments detectors.counters detectors.store fire_drills openapi pagerduty reports standby subscriptions",
+    "cfa": "bulk deployments detectors.counters detectors.table_probes fire_drills openapi pagerduty reports "
+    "standby subscriptions",
     "cluster": "api contract node storage",
-    "collector": "audit bulk.store clients.metric_receivers export gateway.routes history jetstream scrape",
+    "collector": "audit bulk.storage clients.metric_receivers export gateway.routes history jetstream scrape",
     "dashboards": "boards rules subscribing",
     "fivenines": "analysis backup importing practice simulation",
 }

@@ -17,7 +17,7 @@ import pytest
 
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from collector.bulk.outgoing import Outgoing
 from collector.config import CollectorConfig, HistoryConfig
 from collector.process import Ports
@@ -26,7 +26,7 @@ from fivenines_core.wire.column_batch import Counts, decode
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
-from tests.collector.bulk.frames import open_store, totals
+from tests.collector.bulk.frames import open_storage, totals
 from tests.collector.clients.otlp_samples import a_request
 from tests.collector.samples import Client, make_series, running
 
@@ -83,8 +83,8 @@ class Canary:
         if self.starts:
             self.spool.close()
         self.starts += 1
-        disk = DiskStore(self.day.folder / "spool", max_bytes=2**24, fsync=False)
-        self.spool = Spool("az1-canary-1", "az1", f"life-{self.starts}", store=disk, earlier=disk.earlier)
+        disk = DiskStorage(self.day.folder / "spool", max_bytes=2**24, fsync=False)
+        self.spool = Spool("az1-canary-1", "az1", f"life-{self.starts}", storage=disk, earlier=disk.earlier)
 
     async def work(self, client: Client) -> None:
         """Five minutes' counts, and what waits."""
@@ -231,8 +231,8 @@ async def test_a_day_of_wrong_clocks_and_restarts_is_counted_exactly(
         found[row.series.vantage].update({(row.start, str(outcome)): count for outcome, count in row.counts.items()})
     assert +found[Vantage.CANARY] == +day.sums("canary")
     assert +found[Vantage.CUSTOMER] == +day.sums("program")
-    store, tables = open_store(config.data_dir / "counters"), Sums()
-    for (_, _, _, start, place), count in totals(store).items():
+    storage, tables = open_storage(config.data_dir / "counters"), Sums()
+    for (_, _, _, start, place), count in totals(storage).items():
         tables[start, place] += count
-    store.close()
+    storage.close()
     assert tables == +day.sums("balancer")

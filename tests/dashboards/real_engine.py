@@ -20,7 +20,7 @@ from cfa.delivery.planning import Planner
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from dashboards.config import ConsoleConfig
 from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
@@ -86,11 +86,13 @@ async def readers_of(
 ) -> AsyncIterator[Readers]:
     """Serve an evaluator's state and the ``stored`` incidents. There is no collector, and so no graphs."""
     config = evaluator.config.model_copy(update={"data_dir": folder})
-    with StateStore(folder / "state.db") as store:
-        store.apply(Commit(incidents=tuple((incident.opened_at, incident) for incident in stored)), evaluator.at)
-        engine = Engine(config, store, EmptyFeed(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
-        metrics = CfaMetrics(engine, Outbox(store, ()))
-        api = Api(engine, store, metrics, CollectorRegistry())
+    with EngineDatabase(folder / "state.db") as database:
+        database.apply(Commit(incidents=tuple((incident.opened_at, incident) for incident in stored)), evaluator.at)
+        engine = Engine(
+            config, database, EmptyFeed(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at
+        )
+        metrics = CfaMetrics(engine, Outbox(database, ()))
+        api = Api(engine, database, metrics, CollectorRegistry())
         async with TestServer(api.application()) as server:
             url, ready = str(server.make_url("")), asyncio.Event()
             settings = ConsoleConfig(port=free_port(), cfa=url, **console_settings)

@@ -23,7 +23,7 @@ from collector.ledger.ledger import Ledger
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS
-from tests.collector.bulk.frames import NOW, counts, names, open_store
+from tests.collector.bulk.frames import NOW, counts, names, open_storage
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.ledger.sealing_world import World
 
@@ -33,7 +33,7 @@ async def keep_a_day(folder):
     await world.ingest([Reading(series=one, at=DAY + at, counts={Outcome.SUCCESS: 1}) for one in SERIES for at in (0, 86399)])
     await world.seal(DAY + 100_000)
     await world.keep(DAY + 30 * 86400)
-    assert world.history.store.list("daily")
+    assert world.history.storage.list("daily")
     exclusion = Exclusion(start=DAY, end=DAY + 300, where=(), reason="test", who="ada", made_at=DAY + 30 * 86400)
     await world.writer.work(partial(Ledger.exclude, statement=exclusion))
     await world.keep(DAY + 30 * 86400)
@@ -46,7 +46,7 @@ async def keep_a_day(folder):
 
 
 asyncio.run(keep_a_day(Path(sys.argv[1], "collector")))
-store = open_store(Path(sys.argv[1]))
+store = open_storage(Path(sys.argv[1]))
 store.apply([names("a", range(4))], at=NOW)
 for version in (1, 2):
     store.apply([counts("a", version, NOW, {"success": {0: 5}})], at=NOW)

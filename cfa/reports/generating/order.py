@@ -12,7 +12,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.uptime.book import UptimeRecord
 from fivenines_core.wire.totals import Totals
 
@@ -46,9 +46,9 @@ class Order:
         )
 
 
-async def with_engine_state(order: Order, store: StateStore, read_record: ReadRecord) -> Order:
+async def with_engine_state(order: Order, database: EngineDatabase, read_record: ReadRecord) -> Order:
     """Add the running engine's incidents and its record of outages."""
     period, since = order.period, incidents_needed_from(order.period, order.now)
     record = await read_record(since)
-    incidents = await load_incidents(store, order.config.inventory, since, period.end, titled_from=period.start)
+    incidents = await load_incidents(database, order.config.inventory, since, period.end, titled_from=period.start)
     return replace(order, incidents=incidents, record=record)

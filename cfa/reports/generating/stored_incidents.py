@@ -10,7 +10,7 @@ import msgspec
 from cfa.incidents.incident import Incident
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.inventory import Inventory
 
@@ -18,14 +18,14 @@ _DECODER = msgspec.json.Decoder(Incident)
 
 
 async def load_incidents(
-    store: StateStore, inventory: Inventory, start: float, end: float, *, titled_from: float = 0.0
+    database: EngineDatabase, inventory: Inventory, start: float, end: float, *, titled_from: float = 0.0
 ) -> list[ReportedIncident]:
     """Return the incidents of ``[start, end)`` inside the running engine, in batches so that no page has to wait.
 
     Those that closed before ``titled_from`` get no title: trends show none, and wording it takes half the time.
     """
     incidents, after = [], ""
-    while batch := await store.run(store.incidents_after, after, start):
+    while batch := await database.run(database.incidents_after, after, start):
         incidents += _summarise(batch, inventory, start, end, titled_from)
         after = batch[-1].id
     return incidents

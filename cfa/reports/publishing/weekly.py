@@ -24,7 +24,7 @@ from cfa.reports.publishing.schedule import (
     period_number,
     updated_marks,
 )
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 
 logger = logging.getLogger("cfa.weekly")
 
@@ -43,25 +43,25 @@ class ScheduledReports:
     def __init__(
         self,
         config: CfaConfig,
-        store: StateStore,
+        database: EngineDatabase,
         read_record: ReadRecord,
         clock: Callable[[], float],
         permit: Callable[[], float],
     ) -> None:
         """Create the task. ``permit`` returns the number of seconds for which this engine remains the active one."""
-        self._config, self._store, self._clock, self._permit = config, store, clock, permit
+        self._config, self._database, self._clock, self._permit = config, database, clock, permit
         self._read_record = read_record
         self._working, self._computing = asyncio.Semaphore(REPORTS_AT_ONCE), asyncio.Lock()
 
     async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
         """Send reports until cancelled. Return at once if none is configured."""
-        reports, store = self._config.all_reports, self._store
+        reports, database = self._config.all_reports, self._database
         receivers = [
             (report, [name for _, names in list_receivers(self._config, report) for name in names])
             for report in reports
         ]
-        marks = updated_marks(await store.run(store.reports_sent), receivers, self._clock())
-        await store.run(store.set_report_marks, marks)
+        marks = updated_marks(await database.run(database.reports_sent), receivers, self._clock())
+        await database.run(database.set_report_marks, marks)
         if not reports:
             return
         await sleep(START_DELAY_SECONDS)
@@ -78,15 +78,15 @@ class ScheduledReports:
 
     async def _catch_up(self, report: ReportConfig) -> None:
         """Send every edition that is due. If a receiver fails, its later ones are held back; the others continue."""
-        store, problems = self._store, dict[str, str]()
+        database, problems = self._database, dict[str, str]()
         async with self._working:
-            before_first = (await store.run(store.reports_sent))[mark_key(report, BEFORE_FIRST)]
+            before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]
             for period in due_periods(report, self._clock()):
                 if period_number(period) <= before_first:
                     continue
                 edition = await self._load_or_publish(report, period)
                 for receiver, names in list_receivers(self._config, report):
-                    sent = await store.run(store.reports_sent)
+                    sent = await database.run(database.reports_sent)
                     owed = (name for name in names if sent[mark_key(report, name)] < period_number(period))
                     if waiting := [name for name in owed if name not in problems]:
                         problems |= await _finish_before_cancel(self._send(report, period, edition, receiver, waiting))
@@ -99,7 +99,7 @@ class ScheduledReports:
         if (edition := await asyncio.to_thread(read_edition, folder)) is None:
             async with self._computing:
                 order = Order(self._config, report, period, self._clock())
-                await run_in_child("publish", await with_engine_state(order, self._store, self._read_record), folder)
+                await run_in_child("publish", await with_engine_state(order, self._database, self._read_record), folder)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")
             await asyncio.to_thread(delete_old_editions, self._config.reports_dir)
@@ -114,7 +114,7 @@ class ScheduledReports:
         folder = self._config.reports_dir / edition_name(period.name, report.key)
         failed = await deliver(edition, folder, to, names, self._clock())
         done = [mark_key(report, name) for name in names if name not in failed or failed[name].permanent]
-        await self._store.run(self._store.mark_reported, done, period_number(period))
+        await self._database.run(self._database.mark_reported, done, period_number(period))
         if reached := [name for name in names if name not in failed]:
             logger.info("sent the report of %s to %s", folder.name, ", ".join(reached))
         return {name: f"{name} did not get the report of {period.name}: {error}" for name, error in failed.items()}

@@ -11,11 +11,13 @@ from cfa.config.report import ReportConfig
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from collector.history.store import HistoryStore
+from collector.history.storage import HistoryStorage
 from fivenines.clients.records import Records
 
 
-async def build_history_report(config: CfaConfig, store: HistoryStore, report: ReportConfig, period: Period) -> Report:
+async def build_history_report(
+    config: CfaConfig, storage: HistoryStorage, report: ReportConfig, period: Period
+) -> Report:
     """Build a report, or raise ``OSError``. A history has no record of outages, so uptime is estimated."""
-    async with Records(config, store).open_ledger() as ledger:
+    async with Records(config, storage).open_ledger() as ledger:
         return await Order(config, report, period, time.time()).compute(ledger)

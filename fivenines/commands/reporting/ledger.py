@@ -80,13 +80,13 @@ def verify_(
     settings = _load_settings(config)
     collector = settings.collector
     try:
-        history_stores = [_open_history_store(settings, address) for address in history or ()]
-        if empty := [store.address for store in history_stores if not store.list()]:
+        history_storages = [_open_history_storage(settings, address) for address in history or ()]
+        if empty := [storage.address for storage in history_storages if not storage.list()]:
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
         folders = data_dir or ([] if history else [collector.data_dir])
-        ledgers = [(folder, None if history else _collector_history_store(settings, folder)) for folder in folders]
+        ledgers = [(folder, None if history else _collector_history_storage(settings, folder)) for folder in folders]
         with spinner("verifying the ledger"):
-            audit = verify(ledgers, history_stores)
+            audit = verify(ledgers, history_storages)
     except (OSError, ValueError) as error:
         fail(f"fivenines ledger verify: {error}")
     if as_json:
@@ -295,16 +295,16 @@ def _list_exclusions(settings: "Config", as_json: bool) -> None:
         typer.echo("No exclusions.")
 
 
-def _open_history_store(settings: "Config", address: str) -> Any:
-    from collector.history.store import open_store  # noqa: PLC0415
+def _open_history_storage(settings: "Config", address: str) -> Any:
+    from collector.history.storage import open_storage  # noqa: PLC0415
 
     history = settings.collector.history
-    return open_store(address, endpoint_url=history.endpoint_url, region=history.region)
+    return open_storage(address, endpoint_url=history.endpoint_url, region=history.region)
 
 
-def _collector_history_store(settings: "Config", folder: Path) -> Any:
-    """Open the history store of the collector whose data is in ``folder``; return None if history is disabled."""
+def _collector_history_storage(settings: "Config", folder: Path) -> Any:
+    """Open the history storage of the collector whose data is in ``folder``; return None if history is disabled."""
     history = settings.collector.history
     if history.url:
-        return _open_history_store(settings, history.url)
-    return _open_history_store(settings, str(folder / "history")) if history.enabled else None
+        return _open_history_storage(settings, history.url)
+    return _open_history_storage(settings, str(folder / "history")) if history.enabled else None

@@ -236,9 +236,9 @@ def _no_results_message(unit: str, last: Period, current: Period) -> str:
 
 
 def _from_history(settings: Config, address: str, chosen: ReportConfig, period: Period) -> Report:
-    from collector.history.store import open_store  # noqa: PLC0415
+    from collector.history.storage import open_storage  # noqa: PLC0415
     from fivenines.commands.reporting.history_report import build_history_report  # noqa: PLC0415
 
     history = settings.collector.history
-    store = open_store(address, endpoint_url=history.endpoint_url, region=history.region)
-    return asyncio.run(build_history_report(settings.cfa, store, chosen, period))
+    storage = open_storage(address, endpoint_url=history.endpoint_url, region=history.region)
+    return asyncio.run(build_history_report(settings.cfa, storage, chosen, period))

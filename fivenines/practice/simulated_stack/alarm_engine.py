@@ -13,7 +13,7 @@ from cfa.deployments.mitigation.mitigator import CallHook
 from cfa.feeds.port import Feed
 from cfa.incidents.notification import Notification
 from cfa.process import AlarmEngine, Ports, build
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.private_files import IN_MEMORY
 
 DELIVERY_SECONDS = 0.02
@@ -38,8 +38,8 @@ class _FakeDestination:
 class SimulatedAlarmEngine:
     """A running alarm engine with the query methods of :class:`fivenines.clients.alarm_engine.AlarmEngineClient`."""
 
-    def __init__(self, store: StateStore, engine: AlarmEngine, stack: AsyncExitStack) -> None:
-        self._store, self._engine, self._stack = store, engine, stack
+    def __init__(self, database: EngineDatabase, engine: AlarmEngine, stack: AsyncExitStack) -> None:
+        self._database, self._engine, self._stack = database, engine, stack
         self._running = asyncio.create_task(engine.run())
 
     @classmethod
@@ -62,8 +62,8 @@ class SimulatedAlarmEngine:
         )
         config.data_dir.mkdir(parents=True, exist_ok=True)
         stack = AsyncExitStack()
-        store = stack.enter_context(StateStore(IN_MEMORY))
-        return cls(store, await stack.enter_async_context(build(config, store, ports)), stack)
+        database = stack.enter_context(EngineDatabase(IN_MEMORY))
+        return cls(database, await stack.enter_async_context(build(config, database, ports)), stack)
 
     async def stop(self) -> None:
         """Stop the engine and close its state store."""
@@ -80,11 +80,11 @@ class SimulatedAlarmEngine:
 
     def incidents_json(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents of ``GET /v1/incidents``."""
-        return self._engine.api.current_incidents(self._store.incidents(since or 0.0), state, since or 0.0)
+        return self._engine.api.current_incidents(self._database.incidents(since or 0.0), state, since or 0.0)
 
     def pages_json(self, since: float) -> list[dict[str, Any]]:
         """Return the pages of ``GET /v1/pages`` that have been delivered."""
-        return [page for page in self._store.pages(since) if page["delivered_at"] is not None]
+        return [page for page in self._database.pages(since) if page["delivered_at"] is not None]
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the deployment gate's decision, as ``GET /v1/gate`` does."""

@@ -5,7 +5,7 @@ from collections import Counter
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 
 STREAMS = ("a", "b")
 
@@ -38,13 +38,13 @@ class Ledger:
         return all(sorted(numbers) == list(range(1, len(numbers) + 1)) for numbers in boots.values())
 
 
-def kill(store: DiskStore) -> None:
+def kill(storage: DiskStorage) -> None:
     """As kill -9 leaves it: only the lock is gone."""
-    store._lock.close()
+    storage._lock.close()
 
 
-def start_spool(store: DiskStore, boot: str, streams: tuple[str, ...] = STREAMS) -> Spool:
-    return Spool("h", "z", boot, streams, store=store, earlier=store.earlier)
+def start_spool(storage: DiskStorage, boot: str, streams: tuple[str, ...] = STREAMS) -> Spool:
+    return Spool("h", "z", boot, streams, storage=storage, earlier=storage.earlier)
 
 
 def drain(spool: Spool, ledgers: dict[str, Ledger], now: float) -> None:

@@ -14,7 +14,7 @@ from canary.reporting.counts import ResultCounts
 from canary.reporting.http import HttpTransport
 from canary.reporting.reporter import Reporter
 from canary.reporting.spool import Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from canary.reporting.transport import SendResult
 from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
@@ -29,12 +29,12 @@ from tests.ports import free_port
 
 @contextlib.asynccontextmanager
 async def reporting(
-    *urls: str, token: str | None = None, store: SpoolStorage | None = None
+    *urls: str, token: str | None = None, storage: SpoolStorage | None = None
 ) -> AsyncIterator[tuple[ResultCounts, Reporter]]:
     tally = ResultCounts()
     collectors = [HttpTransport(url, lambda: token) for url in urls]
     health = lambda: Health(host="h", zone="z", at=0.0, recused=False)  # noqa: E731
-    reporter = Reporter(tally, Spool("h", "z", "b", urls, store=store), collectors, Clock(), health)
+    reporter = Reporter(tally, Spool("h", "z", "b", urls, storage=storage), collectors, Clock(), health)
     task = asyncio.create_task(reporter.run())
     try:
         yield tally, reporter
@@ -137,12 +137,12 @@ async def test_the_preferred_collector_is_used_again_once_it_responds() -> None:
 async def test_unsent_results_are_spooled_at_shutdown(tmp_path: Path) -> None:
     """This includes the current second, and the next run sends them."""
     async with collector_server() as collector:
-        store = DiskStore(tmp_path / "h", max_bytes=1 << 20)
-        async with reporting("http://127.0.0.1:9", store=store) as (tally, _):
+        storage = DiskStorage(tmp_path / "h", max_bytes=1 << 20)
+        async with reporting("http://127.0.0.1:9", storage=storage) as (tally, _):
             await asyncio.sleep(0)  # it begins
             tally.failure(series(), observation(1.0))
-        store = DiskStore(tmp_path / "h", max_bytes=1 << 20)
-        async with reporting(collector.url, store=store):
+        storage = DiskStorage(tmp_path / "h", max_bytes=1 << 20)
+        async with reporting(collector.url, storage=storage):
             await collector.until(lambda: bool(collector.readings()))
         assert [r.at for r in collector.readings()] == [1]
 

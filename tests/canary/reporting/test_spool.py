@@ -5,7 +5,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.reporting.backlog import MAX_BATCH_COST, MemoryStore, cost
+from canary.reporting.backlog import MAX_BATCH_COST, MemoryStorage, cost
 from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent, ResultCounts
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
@@ -90,7 +90,7 @@ def test_health_alone_makes_a_batch() -> None:
 @given(st.lists(st.sampled_from(["add", "failures", "next", "acknowledge"]), max_size=200))
 def test_sequence_numbers_have_no_gaps_and_every_probe_is_reported_once(actions: list[str]) -> None:
     """With a tiny limit and any order of events, sent plus dropped equals added."""
-    queue, added, reported, numbers = spool(store=MemoryStore(8000)), 0, 0, []
+    queue, added, reported, numbers = spool(storage=MemoryStorage(8000)), 0, 0, []
 
     def acknowledge() -> None:
         nonlocal reported

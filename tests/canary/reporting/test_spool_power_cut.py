@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from tests.canary.reporting.spool_runs import Ledger, drain, kill, start_spool
 from tests.canary.reporting.spool_samples import second
 
@@ -45,16 +45,16 @@ def test_reports_survive_a_power_cut(tmp_path: Path, monkeypatch: pytest.MonkeyP
     recorder = SyncRecorder(before)
     monkeypatch.setattr(os, "fsync", recorder.sync)
     monkeypatch.setattr(os, "fdatasync", recorder.sync)
-    store = DiskStore(before / "spool" / "host", max_bytes=1 << 20, fsync=True)
-    spool = start_spool(store, "b1", ("a",))
+    storage = DiskStorage(before / "spool" / "host", max_bytes=1 << 20, fsync=True)
+    spool = start_spool(storage, "b1", ("a",))
     spool.add(second(1), None, 1.0)
     assert spool.next(1.0, 0) is not None
     spool.failed(0, doubtful=True)
     for at in (2, 3):
         spool.add(second(at), None, float(at))
     recorder.restore(after)
-    kill(store)
-    store, ledgers = DiskStore(after / "spool" / "host", max_bytes=1 << 20), {"a": Ledger()}
-    drain(start_spool(store, "b2", ("a",)), ledgers, 9.0)
-    kill(store)
+    kill(storage)
+    storage, ledgers = DiskStorage(after / "spool" / "host", max_bytes=1 << 20), {"a": Ledger()}
+    drain(start_spool(storage, "b2", ("a",)), ledgers, 9.0)
+    kill(storage)
     assert ledgers["a"].seconds == {1: 1, 2: 1, 3: 1}

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage, compact_unobserved
+from canary.reporting.backlog import BoundBatch, MemoryStorage, SpoolStorage, compact_unobserved
 from canary.reporting.spool import FAILOVER_SECONDS, Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 from tests.canary.reporting.spool_runs import STREAMS, Ledger, drain, kill, probe_count, start_spool
@@ -19,20 +19,20 @@ from tests.canary.reporting.spool_samples import second
 
 
 @pytest.fixture
-def disk(tmp_path: Path) -> Iterator[Callable[..., DiskStore]]:
-    made: list[DiskStore] = []
+def disk(tmp_path: Path) -> Iterator[Callable[..., DiskStorage]]:
+    made: list[DiskStorage] = []
 
-    def make(max_bytes: int = 1 << 26, *, fresh: bool = False) -> DiskStore:
-        for store in made:
-            kill(store)
+    def make(max_bytes: int = 1 << 26, *, fresh: bool = False) -> DiskStorage:
+        for storage in made:
+            kill(storage)
         if fresh:
             shutil.rmtree(tmp_path / "host", ignore_errors=True)
-        made[:] = [DiskStore(tmp_path / "host", max_bytes=max_bytes)]
+        made[:] = [DiskStorage(tmp_path / "host", max_bytes=max_bytes)]
         return made[0]
 
     yield make
-    for store in made:
-        kill(store)
+    for storage in made:
+        kill(storage)
 
 
 def test_a_batch_in_doubt_waits_for_its_collector_and_the_rest_goes_on() -> None:
@@ -118,7 +118,7 @@ def test_with_one_collector_a_batch_in_doubt_waits_forever() -> None:
     assert kept.batch.readings
 
 
-def test_a_restarted_canary_resends_under_the_old_id(disk: Callable[..., DiskStore]) -> None:
+def test_a_restarted_canary_resends_under_the_old_id(disk: Callable[..., DiskStorage]) -> None:
     """An offered batch goes to the same collector with its old boot and number. A waiting one gets a new id."""
     spool = start_spool(disk(), "b1")
     spool.add(second(1), None, 1.0)
@@ -127,9 +127,9 @@ def test_a_restarted_canary_resends_under_the_old_id(disk: Callable[..., DiskSto
     spool.failed(0, doubtful=True)
     spool.failed(1, doubtful=True)
     spool.add(second(2), None, 2.0)
-    store = disk()
-    assert store.last_at == 2.0
-    restarted = start_spool(store, "b2")
+    storage = disk()
+    assert storage.last_at == 2.0
+    restarted = start_spool(storage, "b2")
     again, waited = restarted.next(3.0, 0), restarted.next(3.0, 1)
     assert again is not None
     assert again.batch == first.batch
@@ -137,7 +137,7 @@ def test_a_restarted_canary_resends_under_the_old_id(disk: Callable[..., DiskSto
     assert (waited.batch.boot, waited.batch.sequence, waited.batch.readings[0].at) == ("b2.1", 1, 2)
 
 
-def test_batches_of_a_collector_that_is_no_longer_configured_are_in_doubt(disk: Callable[..., DiskStore]) -> None:
+def test_batches_of_a_collector_that_is_no_longer_configured_are_in_doubt(disk: Callable[..., DiskStorage]) -> None:
     """They are reported as unobserved."""
     spool = start_spool(disk(), "b1")
     spool.add(second(1), None, 1.0)
@@ -150,32 +150,32 @@ def test_batches_of_a_collector_that_is_no_longer_configured_are_in_doubt(disk: 
     assert disk().earlier == []
 
 
-def test_results_dropped_at_the_limit_are_counted(disk: Callable[..., DiskStore]) -> None:
+def test_results_dropped_at_the_limit_are_counted(disk: Callable[..., DiskStorage]) -> None:
     """While the collector is away the spool stays bounded and keeps the newest.
 
     Every probe is reported as seen or unobserved.
     """
     limit = 256 * 1024
-    store = disk(limit)
-    spool, ledgers = start_spool(store, "b1", ("a",)), {"a": Ledger()}
+    storage = disk(limit)
+    spool, ledgers = start_spool(storage, "b1", ("a",)), {"a": Ledger()}
     added = 0
     spool.failed(0, doubtful=False)
     for at in range(1500):
         content = second(at, failures=2)
         added += probe_count(content)
         spool.add(content, None, float(at))
-        assert store.bytes_on_disk <= limit + 64 * 1024
-    store = disk(limit)  # killed meanwhile
-    spool = start_spool(store, "b2", ("a",))
+        assert storage.bytes_on_disk <= limit + 64 * 1024
+    storage = disk(limit)  # killed meanwhile
+    spool = start_spool(storage, "b2", ("a",))
     drain(spool, ledgers, 2000.0)
     assert sum(ledgers["a"].batches.values()) == added
     seen = sum(ledgers["a"].seconds.values())
     assert 0 < seen < added
     assert ledgers["a"].seconds[1499] == 3
-    assert store.bytes_on_disk == 0
+    assert storage.bytes_on_disk == 0
 
 
-def test_a_torn_record_ends_its_file_and_nothing_else(disk: Callable[..., DiskStore], tmp_path: Path) -> None:
+def test_a_torn_record_ends_its_file_and_nothing_else(disk: Callable[..., DiskStorage], tmp_path: Path) -> None:
     """Half a record at the end of a segment is as if it had not been written."""
     spool = start_spool(disk(), "b1")
     for stream in (0, 1):
@@ -184,29 +184,29 @@ def test_a_torn_record_ends_its_file_and_nothing_else(disk: Callable[..., DiskSt
         spool.add(second(at), None, float(at))
     (segment,) = (tmp_path / "host").glob("queue-*")
     segment.write_bytes(segment.read_bytes()[:-5])
-    store = disk()
-    assert (len(store), store.last_at) == (2, 2.0)
+    storage = disk()
+    assert (len(storage), storage.last_at) == (2, 2.0)
 
 
-def test_two_canaries_cannot_share_a_spool(disk: Callable[..., DiskStore], tmp_path: Path) -> None:
+def test_two_canaries_cannot_share_a_spool(disk: Callable[..., DiskStorage], tmp_path: Path) -> None:
     """The error says what to do."""
     disk()
     with pytest.raises(OSError, match="in use by another canary"):
-        DiskStore(tmp_path / "host", max_bytes=1 << 20)
+        DiskStorage(tmp_path / "host", max_bytes=1 << 20)
 
 
 def test_an_unwritable_disk_loses_no_report(tmp_path: Path) -> None:
     """Without a folder to write to, contents wait in memory."""
-    store = DiskStore(tmp_path / "host", max_bytes=1 << 20)
+    storage = DiskStorage(tmp_path / "host", max_bytes=1 << 20)
     shutil.rmtree(tmp_path / "host")
-    spool, ledgers = start_spool(store, "b1", ("a",)), {"a": Ledger()}
+    spool, ledgers = start_spool(storage, "b1", ("a",)), {"a": Ledger()}
     spool.failed(0, doubtful=False)
     for at in range(5):
         spool.add(second(at), None, float(at))
     spool.recovered(0)
     drain(spool, ledgers, 9.0)
     assert sum(ledgers["a"].batches.values()) == 5
-    kill(store)
+    kill(storage)
 
 
 def test_rows_are_folded_until_they_fit() -> None:
@@ -242,7 +242,7 @@ ACTIONS = st.lists(
 @settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(actions=ACTIONS)
 def test_the_ledgers_together_hold_every_result_once(
-    disk: Callable[..., DiskStore], actions: list[tuple[str, int]], *, on_disk: bool
+    disk: Callable[..., DiskStorage], actions: list[tuple[str, int]], *, on_disk: bool
 ) -> None:
     """This holds for any order of offers, lost responses, rejections and crashes.
 
@@ -250,17 +250,17 @@ def test_the_ledgers_together_hold_every_result_once(
     """
     ledgers = {name: Ledger() for name in STREAMS}
     runs = 1
-    store: SpoolStorage = disk(fresh=True) if on_disk else MemoryStore()
-    spool = Spool("h", "z", "life1", STREAMS, store=store)
+    storage: SpoolStorage = disk(fresh=True) if on_disk else MemoryStorage()
+    spool = Spool("h", "z", "life1", STREAMS, storage=storage)
     now, added, refused = 0.0, Counter[int](), 0
     for action, stream in actions:
         now += 0.1
-        if action == "kill" and isinstance(store, DiskStore):
+        if action == "kill" and isinstance(storage, DiskStorage):
             runs += 1
-            store = disk()
-            reported = store.last_at or 0.0
+            storage = disk()
+            reported = storage.last_at or 0.0
             added = Counter({at: n for at, n in added.items() if at <= reported or at in ledgers_seconds(ledgers)})
-            spool = start_spool(store, f"life{runs}")
+            spool = start_spool(storage, f"life{runs}")
         elif action in ("add", "storm"):
             now = float(int(now) + 1)
             content = second(int(now), failures=3 if action == "storm" else 0)

@@ -18,7 +18,7 @@ from canary.kinds.registry import CanarySection
 from canary.kinds.tcp import TcpCheck
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
-from canary.reporting.spool_files import DiskStore
+from canary.reporting.spool_files import DiskStorage
 from canary.running import check_worker
 from canary.running.check_worker import CheckWorker
 from canary.schedule import probe_slots
@@ -103,7 +103,7 @@ def raising(number):
 
 
 def test_a_spool_that_cannot_open_its_file_loses_nothing(tmp_path, monkeypatch, caplog):
-    spool = Spool("h", "z", "b", store=DiskStore(tmp_path, max_bytes=65536))
+    spool = Spool("h", "z", "b", storage=DiskStorage(tmp_path, max_bytes=65536))
     spool.add(content(7), None, 1.0, last=True)
     with monkeypatch.context() as patch:
         patch.setattr(type(tmp_path), "open", raising(errno.EMFILE))
@@ -114,12 +114,12 @@ def test_a_spool_that_cannot_open_its_file_loses_nothing(tmp_path, monkeypatch, 
 
 
 def test_a_spool_starts_and_sends_on_a_full_disk(tmp_path, monkeypatch):
-    first = Spool("h", "z", "one", store=DiskStore(tmp_path, max_bytes=65536))
+    first = Spool("h", "z", "one", storage=DiskStorage(tmp_path, max_bytes=65536))
     first.add(content(1), None, 1.0, last=True)
     first.close()
     with monkeypatch.context() as patch:
         patch.setattr(os, "pwrite", raising(errno.ENOSPC))
-        spool = Spool("h", "z", "two", store=DiskStore(tmp_path, max_bytes=65536))
+        spool = Spool("h", "z", "two", storage=DiskStorage(tmp_path, max_bytes=65536))
         spool.add(content(2), None, 2.0, last=True)
         assert [row.count for row in spool.next(3.0).batch.unobserved] == [1, 2]
         assert [(report.kind, report.is_over) for report in TROUBLES.reports()] == [("cannot_store", False)]

@@ -22,7 +22,7 @@ from cfa.engine.engine import Engine
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from cfa.reports.model.incidents import _outages
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines.cli import app
 from fivenines_core.io.listener import listening
 from tests.cfa.detectors.checks.story import Story, down, team
@@ -110,10 +110,12 @@ async def test_the_api_and_the_command(tmp_path):
     story = Story({"blog": {}, "shop": {}, "wiki": {"page_after": "2m"}})
     story.run(30, down("blog", "shop", "wiki"))
     evaluator, name = story.evaluator, story.sent[0].incident.id
-    with StateStore(tmp_path / "state.db") as store:
+    with EngineDatabase(tmp_path / "state.db") as database:
         config = evaluator.config.model_copy(update={"data_dir": tmp_path, "operator_token_file": None})
-        engine = Engine(config, store, NoResults(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at)
-        api = Api(engine, store, CfaMetrics(engine, Outbox(store, ())), CollectorRegistry())
+        engine = Engine(
+            config, database, NoResults(), evaluator, Planner(("log",), "local"), clock=lambda: evaluator.at
+        )
+        api = Api(engine, database, CfaMetrics(engine, Outbox(database, ())), CollectorRegistry())
         port = free_port()
         url = f"http://127.0.0.1:{port}"
         async with running(engine.run()), listening(api.application(), "127.0.0.1", port), ClientSession(url) as client:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cfa.api import history
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.incident import TimelineEntry
 from tests.cfa.api.running_engine import collector, engine, post
 from tests.cfa.process_support import config_for, get
@@ -19,9 +19,9 @@ from tests.ports import free_port
 async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: Path) -> None:
     """Unobserved steps are null, and a ledger that is down is named."""
     now, down = time.time(), f"http://127.0.0.1:{free_port()}"
-    with StateStore(tmp_path / "cfa.sqlite") as store:
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         past = incident("a", now - 60, scope={"service": "shop"}, state="closed", closed_at=now - 30)
-        store.apply(Commit(incidents=((now, past),)), now)
+        database.apply(Commit(incidents=((now, past),)), now)
     async with collector(tmp_path / "a") as a, collector(tmp_path / "b") as b:
         await post(a, 1, now, 10, 1)
         await post(b, 1, now, 20, 2)
@@ -109,8 +109,8 @@ async def test_the_search_reaches_the_oldest_of_more_than_a_thousand_incidents(t
     known = [incident(str(n), now - 9 - n, state="closed", closed_at=now) for n in range(1100)]
     its: dict[str, Any] = {"scope": {"table": "shop/orders"}, "severity": "ticket", "timeline": (note,)}
     known.append(incident("old", old, state="closed", closed_at=old, **its))
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        store.apply(Commit(incidents=tuple((now, one) for one in known)), now)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(incidents=tuple((now, one) for one in known)), now)
     async with serving(FakeCollector().application()) as url, engine(config_for(tmp_path, url)) as config:
         for query, total in (
             ("q=100%25+GRÖSSE", 1),
@@ -128,8 +128,8 @@ async def test_blips_are_in_the_detail_and_can_be_searched_or_left_out(tmp_path:
     now, down = time.time(), f"http://127.0.0.1:{free_port()}"
     closed: dict[str, Any] = {"scope": {"service": "shop"}, "services": ("shop",), "state": "closed", "closed_at": now}
     known = (incident("page", now - 90, **closed), incident("blip", now - 9, closed_reason="blip", **closed))
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        store.apply(Commit(incidents=tuple((now, one) for one in known)), now)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(incidents=tuple((now, one) for one in known)), now)
     async with engine(config_for(tmp_path, down, services={"shop": 2})) as config:
         detail = (await get(config, "/v1/services/shop"))[1]
         assert ([blip["id"] for blip in detail["blips"]], detail["blips_total"]) == (["i-blip"], 1)

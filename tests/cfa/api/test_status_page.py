@@ -11,7 +11,7 @@ from cfa.api.daily_counts import DailyCounts
 from cfa.api.public.days import Calendar
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
-from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
+from cfa.state.database import RETENTION_SECONDS, Commit, EngineDatabase
 from fivenines_core.model.inventory import Inventory
 from tests.cfa.api.running_engine import collector, engine, post
 from tests.cfa.process_support import config_for, get
@@ -36,8 +36,8 @@ async def test_updates_on_an_old_incident_windows_and_notices_survive_a_restart(
     closed = {"state": "closed", "closed_at": then + 60}
     old = incident("old", then, scope={"service": "shop"}, **closed)
     own = incident("own", then, category="monitoring", **closed)
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        store.apply(Commit(incidents=((then, old), (then, own))), then)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(incidents=((then, old), (then, own))), then)
     async with serving(FakeCollector().application()) as url:
         async with engine(config_for(tmp_path, url, services={"shop": 2})) as config:
             assert (await summary(config))["incidents"][0]["updates"] == []
@@ -95,7 +95,7 @@ def test_the_journal_keeps_a_repeating_window_or_a_notice_for_as_long_as_it_matt
     notices = (("notice", "over"), ("notice", "posted"), ("end_notice", "over"))
     actions += tuple(OperatorAction(kind=kind, by="ada", subject=name) for kind, name in notices)
     journal = tuple(RecordedAction(number=n, after=0, at=n, action=action) for n, action in enumerate(actions, 1))
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        store.apply(Commit(actions=journal), 0)
-        store.delete_expired(RETENTION_SECONDS + 100)
-        assert [recorded.action.subject for recorded in store.actions_after(0)] == ["current", "posted"]
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(actions=journal), 0)
+        database.delete_expired(RETENTION_SECONDS + 100)
+        assert [recorded.action.subject for recorded in database.actions_after(0)] == ["current", "posted"]

@@ -15,7 +15,7 @@ from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.counters.views import table_view
 from cfa.feeds.port import FeedGap
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Frame, Increments
 from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
@@ -51,9 +51,9 @@ class Collector:
         return self.feeding.names(first, 10)
 
 
-def committer_of(store: StateStore) -> Committer:
+def committer_of(database: EngineDatabase) -> Committer:
     """A new process's committer, which notifies the log and a webhook."""
-    return Committer(store, Planner(ROUTES, "local"), clock=lambda: BEGIN + 80.0)
+    return Committer(database, Planner(ROUTES, "local"), clock=lambda: BEGIN + 80.0)
 
 
 def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], FeedBuilder]:
@@ -80,9 +80,9 @@ async def run_pipeline(
     folder: Path, collector: Collector, break_it: Callable[[CounterPipeline], None] = lambda _: None
 ) -> CounterPipeline:
     """Run the bulk runner once, until the feed ends or it crashes."""
-    with StateStore(folder / "cfa.sqlite") as store:
+    with EngineDatabase(folder / "cfa.sqlite") as database:
         settings = ("local", Objective(0.9999, {}), 1.0, None)
-        pipeline = await CounterPipeline.open(folder / "tables", store, collector, settings, committer_of(store))
+        pipeline = await CounterPipeline.open(folder / "tables", database, collector, settings, committer_of(database))
         break_it(pipeline)
         collector.ended.clear()
         running, ended = asyncio.ensure_future(pipeline.run()), asyncio.ensure_future(collector.ended.wait())
@@ -114,7 +114,7 @@ def crash_after(left: int) -> Callable[[CounterPipeline], None]:
 
     def break_it(pipeline: CounterPipeline) -> None:
         pipeline._checkpoints.write = dies(pipeline._checkpoints.write)  # type: ignore[method-assign]
-        pipeline._store.apply = dies(pipeline._store.apply)  # type: ignore[method-assign]
+        pipeline._database.apply = dies(pipeline._database.apply)  # type: ignore[method-assign]
         pipeline.counter_set.tick = dies(pipeline.counter_set.tick)  # type: ignore[method-assign]
 
     return break_it
@@ -122,8 +122,8 @@ def crash_after(left: int) -> Callable[[CounterPipeline], None]:
 
 def outcome(folder: Path, pipeline: CounterPipeline) -> dict[str, Any]:
     """Return the notifications, the stored incidents and the tables' figures."""
-    with StateStore(folder / "cfa.sqlite") as store:
-        sent = [(p["incident"], p["event"], p["n"], p["destination"]) for p in store.pages(0.0)]
-        incidents = [one.to_json() for one in store.incidents()]
+    with EngineDatabase(folder / "cfa.sqlite") as database:
+        sent = [(p["incident"], p["event"], p["n"], p["destination"]) for p in database.pages(0.0)]
+        incidents = [one.to_json() for one in database.incidents()]
     views = [table_view(pipeline.counter_set, subject) for subject in range(TABLES)]
     return {"told": sorted(sent), "incidents": incidents, "views": views, "cursor": pipeline.counter_set.cursor}

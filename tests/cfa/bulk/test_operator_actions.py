@@ -16,7 +16,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from cfa.statistics.objective import Objective
 from tests.cfa.bulk.notifications import lines, webhook_messages
 from tests.cfa.bulk.runner_support import Collector, committer_of, crash_after, outcome, run_pipeline, story
@@ -54,7 +54,7 @@ class Operators(Collector):
             subject = more.get("subject") or next((one.id for one in pipeline.open_incidents()), "nobody")
             action = OperatorAction(kind=kind, by="ann", **{**more, "subject": subject})  # type: ignore[arg-type]
             recorded = RecordedAction(number=number, after=0, at=BEGIN + 5.0 * after, action=action)
-            with StateStore(self.folder / "cfa.sqlite") as journal:
+            with EngineDatabase(self.folder / "cfa.sqlite") as journal:
                 journal.apply(Commit(cursor=0, received_at=0.0, actions=(recorded,)), 0.0)
             async with pipeline.lock:
                 await pipeline._apply_pending_actions()
@@ -172,10 +172,12 @@ async def test_an_action_is_in_the_tables_incident_when_the_api_responds(tmp_pat
     """The bulk runner applies it at once, between two ticks."""
     entries, feeding = story()
     collector = Collector(entries[:15], feeding)
-    with StateStore(tmp_path / "cfa.sqlite") as store:
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         settings = ("local", Objective(0.9999, {}), 1.0, None)
-        pipeline = await CounterPipeline.open(tmp_path / "tables", store, collector, settings, committer_of(store))
-        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: BEGIN + 76.0)
+        pipeline = await CounterPipeline.open(
+            tmp_path / "tables", database, collector, settings, committer_of(database)
+        )
+        engine = await Engine.open(CfaConfig(), database, EmptyFeed(), Evaluator, ("log",), clock=lambda: BEGIN + 76.0)
         engine.counter_pipeline = pipeline
         tasks = [asyncio.ensure_future(engine.run()), asyncio.ensure_future(pipeline.run())]
         await collector.ended.wait()
@@ -183,7 +185,7 @@ async def test_an_action_is_in_the_tables_incident_when_the_api_responds(tmp_pat
         for kind in ("acknowledge", "note", "resolve"):
             done = await engine.act(OperatorAction(kind=kind, by="ann", subject=incident.id, text="x"))  # type: ignore[arg-type]
             assert isinstance(done, RecordedAction)
-        found = store.incident(incident.id)
+        found = database.incident(incident.id)
         assert found is not None
         assert (found.acknowledged_by, found.closed_reason) == ("ann", "resolved_by_hand")
         assert [line.by for line in found.timeline][-3:] == ["ann"] * 3
@@ -198,9 +200,9 @@ async def test_an_open_incident_is_kept_while_a_lost_checkpoint_is_rebuilt(tmp_p
     entries, feeding = story()
     settings = ("local", Objective(0.9999, {}), 1.0, None)
 
-    async def run_once(folder: str, store: StateStore, some: Any) -> tuple[list[str], list[str]]:
+    async def run_once(folder: str, database: EngineDatabase, some: Any) -> tuple[list[str], list[str]]:
         collector = Collector(some, feeding)
-        pipeline = await CounterPipeline.open(tmp_path / folder, store, collector, settings, committer_of(store))
+        pipeline = await CounterPipeline.open(tmp_path / folder, database, collector, settings, committer_of(database))
         before = [one.id for one in pipeline.open_incidents()]
         running = asyncio.ensure_future(pipeline.run())
         await collector.ended.wait()
@@ -208,9 +210,9 @@ async def test_an_open_incident_is_kept_while_a_lost_checkpoint_is_rebuilt(tmp_p
         await asyncio.gather(running, return_exceptions=True)
         return before, [one.id for one in pipeline.open_incidents()]
 
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        (none, (opened,)) = await run_once("tables", store, entries[:15])
-        again, after = await run_once("another", store, entries[:15])
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        (none, (opened,)) = await run_once("tables", database, entries[:15])
+        again, after = await run_once("another", database, entries[:15])
     assert (none, again, after) == ([], [opened], [opened])
 
 

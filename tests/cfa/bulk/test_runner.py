@@ -13,7 +13,7 @@ from cfa.bulk.runner import CounterPipeline
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.routes import TablesApi
 from cfa.detectors.counters.views import table_view
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
 from tests.cfa.bulk.runner_support import TABLES, Collector, committer_of, crash_after, outcome, run_pipeline, story
 from tests.cfa.detectors.counters.feeding import BEGIN
@@ -104,9 +104,11 @@ async def test_a_runner_that_raises_resumes_from_its_checkpoint_in_the_same_proc
 
     monkeypatch.setattr(CounterSet, "tick", sometimes_raises)
     collector, failures = Collector(entries, feeding), 0
-    with StateStore(tmp_path / "cfa.sqlite") as store:
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         settings = ("local", Objective(0.9999, {}), 1.0, None)
-        pipeline = await CounterPipeline.open(tmp_path / "tables", store, collector, settings, committer_of(store))
+        pipeline = await CounterPipeline.open(
+            tmp_path / "tables", database, collector, settings, committer_of(database)
+        )
         while not collector.ended.is_set():
             running, ended = (
                 asyncio.ensure_future(pipeline.run_from_checkpoint()),

@@ -7,7 +7,7 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from tests.cfa.shell_world import EPOCH, incident, updated
 
 
@@ -41,12 +41,12 @@ class FakeDestination:
         """Nothing to close."""
 
 
-def put(store: StateStore, planner: Planner, *events: tuple[str, str]) -> None:
+def put(database: EngineDatabase, planner: Planner, *events: tuple[str, str]) -> None:
     """Plans and stores notifications: (incident, trigger | update | resolve)."""
     for name, word in events:
-        known = store.incident(f"i-{name}") or incident(name)
+        known = database.incident(f"i-{name}") or incident(name)
         after = {"trigger": known, "update": updated(known), "resolve": closed(known)}[word]
-        store.apply(
+        database.apply(
             Commit(cursor=1, received_at=EPOCH, incidents=((EPOCH, after),), notifications=plan(planner, after)), EPOCH
         )
 

@@ -10,7 +10,7 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from cfa import process
 from cfa.incidents.actions import OperatorAction, RecordedAction
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.detectors.checks.story import Story
@@ -80,8 +80,8 @@ class Site:
         ports = process.Ports(
             collectors=open_feed, troubles=lambda *_: {}, clock=self._now, monotonic=lambda: float(self.elapsed)
         )
-        self.store = self._engine_stack.enter_context(StateStore(self.folder / "cfa.sqlite"))
-        self.alarm = await self._engine_stack.enter_async_context(process.build(self.config, self.store, ports))
+        self.database = self._engine_stack.enter_context(EngineDatabase(self.folder / "cfa.sqlite"))
+        self.alarm = await self._engine_stack.enter_async_context(process.build(self.config, self.database, ports))
         self.alarm.engine.evaluator.faults.handler = lambda name, _: self.faults.append(name)
         self._outbox = self.alarm.jobs["outbox"].__self__
         self._outbox.jitter = lambda: 0.0
@@ -108,8 +108,8 @@ class Site:
         await self._engine_stack.aclose()
         _copy(self.folder / "backup.sqlite", self.folder / "cfa.sqlite")
         del self.feed.entries[self._backed_up :]
-        with StateStore(self.folder / "cfa.sqlite") as store:
-            store.mark_restored(self._now())
+        with EngineDatabase(self.folder / "cfa.sqlite") as database:
+            database.mark_restored(self._now())
         await self._boot()
 
     async def run(self, seconds, *failing):
@@ -149,7 +149,7 @@ class Site:
         """Take the workers' turns here, so that no delivery is in flight when a test looks or the clock moves."""
         attempts = None
         while attempts != (attempts := sum(self._outbox.outcomes.values())):
-            pending = await self.store.run(self.store.pending_counts)
+            pending = await self.database.run(self.database.pending_counts)
             for worker in (each for each in self._workers if each._destination.name in pending):
                 async with asyncio.TaskGroup() as deliveries:
                     await worker.start_due(deliveries)

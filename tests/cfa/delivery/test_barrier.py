@@ -91,7 +91,7 @@ def logged(site, service):
 
 @pytest.mark.parametrize("place", PLACES)
 async def test_the_service_gets_a_plain_page_and_its_end_and_another_is_untouched(tmp_path, monkeypatch, place):
-    monkeypatch.setattr("cfa.state.database.StateStore.signing_key", lambda _: "the same for both sites")
+    monkeypatch.setattr("cfa.state.database.EngineDatabase.signing_key", lambda _: "the same for both sites")
     baseline = await outages(tmp_path / "undisturbed", blog_leads=15)
     raised = break_for_blog(monkeypatch, place)
     site = await outages(tmp_path / "broken", blog_leads=15)

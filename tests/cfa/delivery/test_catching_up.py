@@ -17,7 +17,7 @@ async def miss_outages(site, settings):
     await site.run(70, "shop")
     site.away.clear()
     await site.run(60, "shop")
-    assert "away" not in await site.store.run(site.store.pending_counts)
+    assert "away" not in await site.database.run(site.database.pending_counts)
 
 
 async def test_chat_gets_the_present_and_then_one_summary(site):
@@ -56,4 +56,4 @@ async def test_a_page_goes_before_older_resolutions(site, kind):
     await site.run(15)
     await site.run(170, "shop")
     assert ["shop" in json.dumps(body) for body in site.got["away"]][:2] == [False, True]
-    assert "away" not in await site.store.run(site.store.pending_counts)
+    assert "away" not in await site.database.run(site.database.pending_counts)

@@ -23,7 +23,7 @@ from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
 from cfa.engine.engine import Engine
 from cfa.incidents.notification import Notification
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.engine.scripted_runs import TIMELINE
 from tests.cfa.shell_world import ScriptedEvaluator, eventually
@@ -71,7 +71,7 @@ class CrashPoints:
             raise Killed
 
 
-class CrashingStore(StateStore):
+class CrashingDatabase(EngineDatabase):
     """A store with a crash point before and after each call."""
 
     crash_points: CrashPoints
@@ -137,13 +137,13 @@ class World:
 
     async def run_until_killed(self, crash_points: CrashPoints) -> ScriptedEvaluator | None:
         """Run until killed (None), or until everything is evaluated and delivered."""
-        with CrashingStore(self.path) as store:
-            store.crash_points = crash_points
+        with CrashingDatabase(self.path) as database:
+            database.crash_points = crash_points
             engine = None
             try:
                 engine = await Engine.open(
                     CONFIG,
-                    store,
+                    database,
                     EndlessFeed(self.taken["chat"]),
                     ScriptedEvaluator,
                     Routes.from_config(CONFIG.destinations, CONFIG.routes),
@@ -152,11 +152,11 @@ class World:
                 places = [CrashingDestination(n, t, crash_points, is_down=n == "shut") for n, t in self.taken.items()]
                 began = time.time()
                 clock = lambda: began + (time.time() - began) * SPEED  # noqa: E731
-                outbox = Outbox(store, places, clock=clock, monotonic=clock, jitter=lambda: 0.0)
+                outbox = Outbox(database, places, clock=clock, monotonic=clock, jitter=lambda: 0.0)
                 engine.committer.wake = outbox.wake
-                monitor = DeliveryMonitor(CONFIG, store, outbox, engine.committer, clock=clock)
+                monitor = DeliveryMonitor(CONFIG, database, outbox, engine.committer, clock=clock)
                 work = (engine.run(), outbox.run(), monitor.run())
-                await self._until_delivered(store, engine, outbox, [asyncio.ensure_future(one) for one in work])
+                await self._until_delivered(database, engine, outbox, [asyncio.ensure_future(one) for one in work])
             except (Killed, BaseExceptionGroup):
                 if not crash_points.dead:
                     raise
@@ -165,11 +165,11 @@ class World:
             return engine.evaluator
 
     async def _until_delivered(
-        self, store: StateStore, engine: Engine, outbox: Outbox, tasks: list[asyncio.Future[None]]
+        self, database: EngineDatabase, engine: Engine, outbox: Outbox, tasks: list[asyncio.Future[None]]
     ) -> None:
         try:
             async with asyncio.timeout(30):
-                while not (engine.cursor == len(TIMELINE) and self._all_delivered(store)):
+                while not (engine.cursor == len(TIMELINE) and self._all_delivered(database)):
                     for task in tasks:
                         if task.done():
                             task.result()
@@ -185,12 +185,12 @@ class World:
 
     def note_possible_repeats(self) -> None:
         """Note which deliveries may be repeated. Call it between two runs."""
-        with StateStore(self.path) as store:
+        with EngineDatabase(self.path) as database:
             for name, taken in self.taken.items():
-                self.in_doubt[name] = {one.notification.key for one in store.waiting(name)} & set(taken)
+                self.in_doubt[name] = {one.notification.key for one in database.waiting(name)} & set(taken)
 
-    def _all_delivered(self, store: StateStore) -> bool:
-        rows = store._db.execute("SELECT destination, delivered_at FROM outbox").fetchall()
+    def _all_delivered(self, database: EngineDatabase) -> bool:
+        rows = database._db.execute("SELECT destination, delivered_at FROM outbox").fetchall()
         waits = {name for name, delivered_at in rows if delivered_at is None}
         followed = sum(name == "chat" for name, _ in rows) == 6
         return waits <= {"shut"} and followed
@@ -205,10 +205,10 @@ async def run_with_crash(at: int | None) -> tuple[CrashPoints, World, ScriptedEv
             world.note_possible_repeats()
             evaluator = await world.run_until_killed(CrashPoints())
             assert evaluator is not None
-        with StateStore(world.path) as store, contextlib.suppress(KeyError):
-            ids = [(one["incident"], one["event"], one["n"], one["destination"]) for one in store.pages(0.0)]
+        with EngineDatabase(world.path) as database, contextlib.suppress(KeyError):
+            ids = [(one["incident"], one["event"], one["n"], one["destination"]) for one in database.pages(0.0)]
             assert len(ids) == len(set(ids)) == 6 * 4
-            assert {one.id: one.state for one in store.incidents()} == dict.fromkeys(
+            assert {one.id: one.state for one in database.incidents()} == dict.fromkeys(
                 ("i-one", "i-two", "i-three"), "closed"
             )
         return crash_points, world, evaluator

@@ -21,7 +21,7 @@ from cfa.delivery.worker import RESEND_RESOLVED_SECONDS
 from cfa.detectors.rules.failing_destinations import backlog_of
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from tests.cfa.delivery.outbox_support import FakeDestination, ManualClock, closed, plan, put
 from tests.cfa.shell_world import EPOCH, eventually, incident, running, updated
 
@@ -32,17 +32,17 @@ STORY = [("a", "trigger"), ("b", "trigger"), ("a", "update"), ("a", "resolve"), 
 
 async def test_each_incidents_messages_arrive_in_order_although_attempts_fail(tmp_path: Path) -> None:
     place, clock = FakeDestination("hook", refuses=4), ManualClock()
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("hook",), "local"), *STORY)
-        outbox = Outbox(store, [place], clock=clock, monotonic=clock, jitter=lambda: 0.0)
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("hook",), "local"), *STORY)
+        outbox = Outbox(database, [place], clock=clock, monotonic=clock, jitter=lambda: 0.0)
         async with running(outbox.run()):
             for _ in range(5_000):
                 clock.at += 1.0
                 outbox.wake()
                 await asyncio.sleep(0.002)
-                if all(page["delivered_at"] for page in store.pages(0.0)):
+                if all(page["delivered_at"] for page in database.pages(0.0)):
                     break
-        pages = store.pages(0.0)
+        pages = database.pages(0.0)
     for name in ("a", "b"):
         received = [key.split("/")[1] for key in place.taken if key.startswith(f"i-{name}/")]
         assert received == [word for one, word in STORY if one == name]
@@ -54,12 +54,12 @@ async def test_a_hanging_destination_delays_no_other(tmp_path: Path, monkeypatch
     """Its attempts end at their deadline."""
     monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.05)
     hole, place = FakeDestination("hole", hangs=True), FakeDestination("log")
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("log", "hole"), "local"), *STORY)
-        async with running(Outbox(store, [hole, place], clock=ManualClock(), monotonic=ManualClock()).run()):
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("log", "hole"), "local"), *STORY)
+        async with running(Outbox(database, [hole, place], clock=ManualClock(), monotonic=ManualClock()).run()):
             await eventually(lambda: len(place.taken) == 5, 2)
-            await eventually(lambda: any("no answer" in (page["last_error"] or "") for page in store.pages(0.0)), 5)
-            assert store.pending_counts() == {"hole": 5}
+            await eventually(lambda: any("no answer" in (page["last_error"] or "") for page in database.pages(0.0)), 5)
+            assert database.pending_counts() == {"hole": 5}
     assert hole.most_at_once <= worker.MAX_IN_FLIGHT
 
 
@@ -71,10 +71,10 @@ async def test_an_exception_in_a_destination_is_a_failed_delivery(tmp_path: Path
             """Fails in its own way."""
             raise ZeroDivisionError("oh")
 
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("log",), "local"), ("a", "trigger"))
-        async with running(Outbox(store, [Broken("log")]).run()) as task:
-            await eventually(lambda: store.pages(0.0)[0]["last_error"] == "ZeroDivisionError: oh")
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("log",), "local"), ("a", "trigger"))
+        async with running(Outbox(database, [Broken("log")]).run()) as task:
+            await eventually(lambda: database.pages(0.0)[0]["last_error"] == "ZeroDivisionError: oh")
             assert not task.done()
 
 
@@ -82,9 +82,9 @@ async def test_open_incidents_are_refreshed_until_they_end(tmp_path: Path) -> No
     """A destination whose alerts expire also gets the resolution repeatedly, for a quarter of an hour."""
     place, clock = FakeDestination("am", refresh_seconds=60.0), ManualClock()
     planner = Planner(("am",), "local")
-    with StateStore(tmp_path / "s") as store:
-        put(store, planner, ("a", "trigger"))
-        outbox = Outbox(store, [place], clock=clock, monotonic=clock)
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, planner, ("a", "trigger"))
+        outbox = Outbox(database, [place], clock=clock, monotonic=clock)
         async with running(outbox.run()):
             await eventually(lambda: outbox.outcomes.get(("am", "delivered")) == 1)
             for _ in range(3):
@@ -92,14 +92,14 @@ async def test_open_incidents_are_refreshed_until_they_end(tmp_path: Path) -> No
                 clock.at += 61.0
                 outbox.wake()
                 await eventually(_more_than(place, before))
-            await store.run(put, store, planner, ("a", "resolve"))
+            await database.run(put, database, planner, ("a", "resolve"))
             outbox.wake()
             await eventually(lambda: outbox.outcomes["am", "delivered"] == 2)
             clock.at += 300.0
             outbox.wake()
             await eventually(lambda: place.taken[-2] == "i-a/resolve/1")
             clock.at += RESEND_RESOLVED_SECONDS
-            await store.run(put, store, planner, ("b", "trigger"))
+            await database.run(put, database, planner, ("b", "trigger"))
             outbox.wake()
             await eventually(lambda: place.taken[-1] == "i-b/trigger/1")
     assert place.taken == ["i-a/trigger/1"] * 4 + ["i-a/resolve/1"] * 2 + ["i-b/trigger/1"]
@@ -122,15 +122,15 @@ async def test_a_slow_receiver_gets_a_page_once_and_delays_no_other_page(tmp_pat
             """Never needed here."""
 
     place, planner = Slow("chat"), Planner(("chat",), "local")
-    with StateStore(tmp_path / "s") as store:
-        put(store, planner, ("a", "trigger"), ("b", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, planner, ("a", "trigger"), ("b", "trigger"))
         paces = {"chat": Pacer(can_batch=True, most_per_minute=9)}
-        async with running(Outbox(store, [place], paces=paces, clock=ManualClock(), monotonic=ManualClock()).run()):
+        async with running(Outbox(database, [place], paces=paces, clock=ManualClock(), monotonic=ManualClock()).run()):
             await eventually(lambda: place.taken == ["i-a/trigger/1", "i-b/trigger/1"])
-            assert backlog_of(WEBHOOK, store.waiting("chat"), 0.0).error == "no answer yet"
+            assert backlog_of(WEBHOOK, database.waiting("chat"), 0.0).error == "no answer yet"
             place.answers.set()
-            await eventually(lambda: not store.pending_counts())
-        assert [page["attempts"] for page in store.pages(0.0)] == [1, 1]
+            await eventually(lambda: not database.pending_counts())
+        assert [page["attempts"] for page in database.pages(0.0)] == [1, 1]
     assert len(place.taken) == 2
 
 
@@ -143,17 +143,17 @@ async def test_the_part_of_a_batch_that_arrived_is_not_sent_again(tmp_path: Path
             raise failure
 
     place, clock = Halfway("chat"), ManualClock()
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("chat",), "local"), ("a", "trigger"), ("b", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("chat",), "local"), ("a", "trigger"), ("b", "trigger"))
         outbox = Outbox(
-            store, [place], paces={"chat": Pacer(can_batch=True, group_seconds=5)}, clock=clock, monotonic=clock
+            database, [place], paces={"chat": Pacer(can_batch=True, group_seconds=5)}, clock=clock, monotonic=clock
         )
         async with running(outbox.run()):
             await eventually(lambda: outbox.outcomes["chat", "failed"])
-            assert store.pending_counts() == {"chat": 1}
+            assert database.pending_counts() == {"chat": 1}
             clock.at += 10
             outbox.wake()
-            await eventually(lambda: not store.pending_counts())
+            await eventually(lambda: not database.pending_counts())
     assert place.taken == ["i-a/trigger/1", "i-b/trigger/1"]
 
 
@@ -161,9 +161,9 @@ async def test_losing_the_lease_cancels_deliveries_in_flight(tmp_path: Path, mon
     """The other engine sends from then on, so a hanging attempt must end before its timeout."""
     monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.02)
     place, left = FakeDestination("hook", hangs=True), [9.0]
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("hook",), "local"), ("a", "trigger"))
-        async with running(Outbox(store, [place], permit=lambda: left[0]).run()):
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("hook",), "local"), ("a", "trigger"))
+        async with running(Outbox(database, [place], permit=lambda: left[0]).run()):
             await eventually(lambda: place.at_once == 1)
             left[0] = 0.0
             await eventually(lambda: place.at_once == 0)
@@ -182,13 +182,13 @@ async def test_retry_after_delays_all_pages_to_that_destination(tmp_path: Path) 
 
     place, clock, planner = Busy("hook"), ManualClock(), Planner(("hook", "log"), "local")
     log = FakeDestination("log")
-    with StateStore(tmp_path / "s") as store:
-        put(store, planner, ("a", "trigger"))
-        outbox = Outbox(store, [place, log], clock=clock, monotonic=clock)
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, planner, ("a", "trigger"))
+        outbox = Outbox(database, [place, log], clock=clock, monotonic=clock)
         async with running(outbox.run()):
-            await eventually(lambda: "HTTP 429" in {page["last_error"] for page in store.pages(0.0)})
+            await eventually(lambda: "HTTP 429" in {page["last_error"] for page in database.pages(0.0)})
             clock.at += 80.0
-            await store.run(put, store, planner, ("b", "trigger"))
+            await database.run(put, database, planner, ("b", "trigger"))
             outbox.wake()
             await eventually(lambda: len(log.taken) == 2)
             assert place.attempts == 1
@@ -208,26 +208,26 @@ async def test_after_a_partial_delivery_only_the_remaining_recipients_are_retrie
                 raise DeliveryFailed("450 for ben", only=("ben",))
 
     place, clock = PartlyFailing("mail"), ManualClock()
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("mail",), "local"), ("a", "trigger"))
-        outbox = Outbox(store, [place], clock=clock, monotonic=clock)
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("mail",), "local"), ("a", "trigger"))
+        outbox = Outbox(database, [place], clock=clock, monotonic=clock)
         async with running(outbox.run()):
             await eventually(lambda: outbox.remarks == {"mail": "450 for ben"})
-            await eventually(lambda: store.waiting("mail")[0].attempts == 1)
-        assert backlog_of(MAIL, store.waiting("mail"), 0.0) is None
+            await eventually(lambda: database.waiting("mail")[0].attempts == 1)
+        assert backlog_of(MAIL, database.waiting("mail"), 0.0) is None
     clock.at += 60.0
-    with StateStore(tmp_path / "s") as store:
-        async with running(Outbox(store, [place], clock=clock, monotonic=clock).run()):
-            await eventually(lambda: not store.pending_counts())
+    with EngineDatabase(tmp_path / "s") as database:
+        async with running(Outbox(database, [place], clock=clock, monotonic=clock).run()):
+            await eventually(lambda: not database.pending_counts())
     assert place.taken == ["", "ben"]
 
 
 async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A delivered page is marked as soon as there is room, and is not sent again meanwhile."""
     place, tries = FakeDestination("hook"), []
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("hook",), "local"), ("a", "trigger"))
-        mark = store.mark_delivered
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("hook",), "local"), ("a", "trigger"))
+        mark = database.mark_delivered
 
         def full_at_first(*given: Any) -> None:
             tries.append(given)
@@ -235,19 +235,19 @@ async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.M
                 raise sqlite3.OperationalError("database or disk is full")
             mark(*given)
 
-        monkeypatch.setattr(store, "mark_delivered", full_at_first)
-        async with running(Outbox(store, [place]).run()):
-            await eventually(lambda: not store.pending_counts())
+        monkeypatch.setattr(database, "mark_delivered", full_at_first)
+        async with running(Outbox(database, [place]).run()):
+            await eventually(lambda: not database.pending_counts())
     assert (place.taken, len(tries)) == (["i-a/trigger/1"], 2)
 
 
 async def test_notifications_of_older_releases_are_delivered(tmp_path: Path) -> None:
     """They do not list their remaining recipients, so they go to all."""
     place = FakeDestination("hook")
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("hook",), "local"), ("a", "trigger"))
-        store._db.execute("UPDATE outbox SET body = CAST(json_remove(CAST(body AS TEXT), '$.only') AS BLOB)")
-        async with running(Outbox(store, [place]).run()):
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("hook",), "local"), ("a", "trigger"))
+        database._db.execute("UPDATE outbox SET body = CAST(json_remove(CAST(body AS TEXT), '$.only') AS BLOB)")
+        async with running(Outbox(database, [place]).run()):
             await eventually(lambda: place.taken == ["i-a/trigger/1"])
 
 
@@ -258,27 +258,27 @@ def _more_than(place: FakeDestination, number: int) -> Callable[[], bool]:
 async def test_a_notification_is_abandoned_after_a_day_of_failures(tmp_path: Path) -> None:
     """This is reported, and the next one is sent."""
     place, clock = FakeDestination("hook", refuses=1), ManualClock()
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("hook",), "local"), ("a", "trigger"), ("a", "resolve"))
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("hook",), "local"), ("a", "trigger"), ("a", "resolve"))
         clock.at += ABANDON_AFTER_SECONDS + 1
-        async with running(Outbox(store, [place], clock=clock, monotonic=clock).run()):
+        async with running(Outbox(database, [place], clock=clock, monotonic=clock).run()):
             await eventually(lambda: place.taken == ["i-a/resolve/1"])
-        assert [page["abandoned"] for page in store.pages(0.0)] == [False, True]
+        assert [page["abandoned"] for page in database.pages(0.0)] == [False, True]
 
 
 async def test_notifications_for_a_removed_destination_are_abandoned(tmp_path: Path) -> None:
-    with StateStore(tmp_path / "s") as store:
-        put(store, Planner(("old",), "local"), ("a", "trigger"))
-        async with running(Outbox(store, [FakeDestination("log")]).run()):
-            await eventually(lambda: not store.pending_counts())
-        assert store.pages(0.0)[0]["last_error"] == "no longer configured"
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, Planner(("old",), "local"), ("a", "trigger"))
+        async with running(Outbox(database, [FakeDestination("log")]).run()):
+            await eventually(lambda: not database.pending_counts())
+        assert database.pages(0.0)[0]["last_error"] == "no longer configured"
 
 
-def restored_planner(store: StateStore, routes: Routes | tuple[str, ...]) -> Planner:
+def restored_planner(database: EngineDatabase, routes: Routes | tuple[str, ...]) -> Planner:
     """A planner that knows of the incident ``a`` only what is stored."""
     planner = Planner(routes, "local")
-    sent = store.latest_notifications("i-a", list(planner.routes.aliases))
-    planner.recall(store.incident("i-a"), sent, store.notification_counts("i-a"), EPOCH)
+    sent = database.latest_notifications("i-a", list(planner.routes.aliases))
+    planner.recall(database.incident("i-a"), sent, database.notification_counts("i-a"), EPOCH)
     return planner
 
 
@@ -299,11 +299,11 @@ def ticket(**changes: Any) -> Incident:
 
 def test_planning_the_same_change_again_gives_the_same_notification_ids(tmp_path: Path) -> None:
     planner = Planner(("log", "hook"), "local")
-    with StateStore(tmp_path / "s") as store:
-        put(store, planner, ("a", "trigger"), ("a", "update"))
-        again = updated(store.incident("i-a"))
+    with EngineDatabase(tmp_path / "s") as database:
+        put(database, planner, ("a", "trigger"), ("a", "update"))
+        again = updated(database.incident("i-a"))
         first = plan(planner, again)
-        assert plan(restored_planner(store, ("log", "hook")), again) == first
+        assert plan(restored_planner(database, ("log", "hook")), again) == first
     assert {(one.n, one.destination) for one in first} == {(2, "log"), (2, "hook")}
 
 
@@ -320,9 +320,11 @@ def test_a_ticket_keeps_its_labels(tmp_path: Path) -> None:
     """Its scope and operations change, and the engine restarts: the end has the labels of the beginning."""
     routes = accepting(am="ticket")
     (begin,) = plan(Planner(routes, "local"), ticket())
-    with StateStore(tmp_path / "s") as store:
-        store.apply(Commit(incidents=((EPOCH, ticket()),), notifications=(begin,)), EPOCH)
-        (end,) = plan(restored_planner(store, routes), closed(ticket(scope={"region": "local"}, operations=("read",))))
+    with EngineDatabase(tmp_path / "s") as database:
+        database.apply(Commit(incidents=((EPOCH, ticket()),), notifications=(begin,)), EPOCH)
+        (end,) = plan(
+            restored_planner(database, routes), closed(ticket(scope={"region": "local"}, operations=("read",)))
+        )
     assert (begin.labels, begin.is_end, end.is_end) == (end.labels, False, True)
     assert end.key == "i-a/ticket/2"
 

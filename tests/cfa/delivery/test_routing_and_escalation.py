@@ -24,7 +24,7 @@ from cfa.detectors.rules import failing_destinations
 from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification, PendingNotification
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.api_monitoring import TimeToPageSummary
 from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.delivery.outbox_support import FakeDestination, ManualClock, closed, plan, put
@@ -53,14 +53,14 @@ def config(*destinations: dict[str, Any], **changes: Any) -> CfaConfig:
 class DeliveryRig:
     """Outbox and dispatch over one store, on a clock set by hand."""
 
-    def __init__(self, store: StateStore, settings: CfaConfig, *places: FakeDestination) -> None:
-        self.clock, self.store = ManualClock(), store
-        self.outbox = Outbox(store, places, clock=self.clock, monotonic=self.clock, jitter=lambda: 0.0)
+    def __init__(self, database: EngineDatabase, settings: CfaConfig, *places: FakeDestination) -> None:
+        self.clock, self.database = ManualClock(), database
+        self.outbox = Outbox(database, places, clock=self.clock, monotonic=self.clock, jitter=lambda: 0.0)
         self.planner = Planner(
             Routes.from_config(settings.destinations, settings.routes, settings.escalations), "local"
         )
-        self.committer = Committer(store, self.planner, self.clock, self.clock)
-        self.dispatch = DeliveryMonitor(settings, store, self.outbox, self.committer, clock=self.clock)
+        self.committer = Committer(database, self.planner, self.clock, self.clock)
+        self.dispatch = DeliveryMonitor(settings, database, self.outbox, self.committer, clock=self.clock)
 
     async def pass_time(self, seconds: float, step: float = 1.0) -> None:
         """Time passes; at each step everything due is done."""
@@ -83,15 +83,15 @@ async def test_an_undelivered_page_goes_to_the_fallback_after_the_delay(tmp_path
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 20}, {"name": "chat", "severities": ["ticket"]}
     )
     log, oncall, chat = FakeDestination("log"), UnavailableDestination("oncall"), FakeDestination("chat")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, settings, log, oncall, chat)
-        put(store, rig.planner, ("a", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, settings, log, oncall, chat)
+        put(database, rig.planner, ("a", "trigger"))
         async with running(rig.outbox.run()):
             await rig.pass_time(18)
             assert received(chat) == []
             await rig.pass_time(4)
             assert received(chat) == ["trigger"]
-            put(store, rig.planner, ("a", "resolve"))
+            put(database, rig.planner, ("a", "resolve"))
             await rig.pass_time(2)
             assert received(chat) == ["trigger", "resolve"]
             oncall.open = True
@@ -105,11 +105,11 @@ async def test_a_permanent_rejection_goes_to_the_fallback_at_once(tmp_path: Path
     """An example is a revoked key."""
     settings = config({"name": "oncall", "fallback": "chat"}, {"name": "chat", "severities": ["ticket"]})
     chat = FakeDestination("chat")
-    with StateStore(tmp_path / "s") as store:
+    with EngineDatabase(tmp_path / "s") as database:
         rig = DeliveryRig(
-            store, settings, FakeDestination("log"), UnavailableDestination("oncall", for_good=True), chat
+            database, settings, FakeDestination("log"), UnavailableDestination("oncall", for_good=True), chat
         )
-        put(store, rig.planner, ("a", "trigger"))
+        put(database, rig.planner, ("a", "trigger"))
         async with running(rig.outbox.run()):
             await rig.pass_time(3)
     assert received(chat) == ["trigger"]
@@ -121,9 +121,9 @@ async def test_a_fallback_gets_a_summary_of_a_page_that_is_already_over(tmp_path
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 10}, {"name": "chat", "severities": ["ticket"]}
     )
     chat = FakeDestination("chat")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat)
-        put(store, rig.planner, ("a", "trigger"), ("a", "resolve"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat)
+        put(database, rig.planner, ("a", "trigger"), ("a", "resolve"))
         async with running(rig.outbox.run()):
             await rig.pass_time(14)
     assert received(chat) == ["ticket"]
@@ -137,9 +137,9 @@ async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path)
         escalations=[{"after_seconds": 300, "to": ["boss", "oncall"]}],
     )
     oncall, boss = FakeDestination("oncall"), FakeDestination("boss")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, settings, FakeDestination("log"), oncall, boss)
-        put(store, rig.planner, ("a", "trigger"), ("b", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, settings, FakeDestination("log"), oncall, boss)
+        put(database, rig.planner, ("a", "trigger"), ("b", "trigger"))
         taken = replace(incident("b"), acknowledged_at=EPOCH + 60)
         await rig.committer.commit([IncidentEvent(incident=taken, event="acknowledged", at=EPOCH + 60, reason="")])
         async with running(rig.outbox.run()):
@@ -147,7 +147,7 @@ async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path)
             assert boss.taken == []
             await rig.pass_time(60, 10)
             assert boss.taken == ["i-a/trigger/1"]
-            put(store, rig.planner, ("a", "update"), ("a", "resolve"), ("b", "resolve"))
+            put(database, rig.planner, ("a", "update"), ("a", "resolve"), ("b", "resolve"))
             await rig.pass_time(5)
     assert received(boss) == ["trigger", "update", "resolve"]
     assert received(boss, "i-b") == []
@@ -156,9 +156,11 @@ async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path)
 
 async def test_the_heartbeat_is_withheld_while_the_only_destination_is_broken(tmp_path: Path) -> None:
     oncall = UnavailableDestination("oncall")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, config({"name": "oncall", "broken_after_seconds": 30}), FakeDestination("log"), oncall)
-        put(store, rig.planner, ("a", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(
+            database, config({"name": "oncall", "broken_after_seconds": 30}), FakeDestination("log"), oncall
+        )
+        put(database, rig.planner, ("a", "trigger"))
         async with running(rig.outbox.run()):
             await rig.pass_time(36)
             assert rig.dispatch.can_reach_nobody()
@@ -171,14 +173,14 @@ async def test_a_broken_destination_opens_an_incident_that_is_sent_to_the_others
     """It opens when a page has been undelivered for too long, and closes when the destination works."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
     log, oncall, chat = FakeDestination("log"), UnavailableDestination("oncall"), FakeDestination("chat")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, settings, log, oncall, chat)
-        put(store, rig.planner, ("a", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, settings, log, oncall, chat)
+        put(database, rig.planner, ("a", "trigger"))
         async with running(rig.outbox.run()):
             await rig.pass_time(28)
-            assert [one.category for one in store.open_incidents()] == ["availability"]
+            assert [one.category for one in database.open_incidents()] == ["availability"]
             await rig.pass_time(8)
-            (broken,) = [one for one in store.open_incidents() if one.category == "monitoring"]
+            (broken,) = [one for one in database.open_incidents() if one.category == "monitoring"]
             assert broken.scope == {"destination": "oncall"}
             assert "HTTP 503" in broken.summary
             assert received(chat, broken.id) == received(log, broken.id) == ["trigger"]
@@ -198,12 +200,12 @@ async def test_a_broken_destination_resolved_by_hand_reopens_only_for_new_pages(
     """The operator knows about the waiting page, but not about one that is rejected later."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
     oncall, chat = UnavailableDestination("oncall"), FakeDestination("chat")
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, settings, FakeDestination("log"), oncall, chat)
-        put(store, rig.planner, ("a", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, settings, FakeDestination("log"), oncall, chat)
+        put(database, rig.planner, ("a", "trigger"))
         async with running(rig.outbox.run()):
             await rig.pass_time(36)
-            (broken,) = [one for one in store.open_incidents() if one.category == "monitoring"]
+            (broken,) = [one for one in database.open_incidents() if one.category == "monitoring"]
             action = RecordedAction(
                 number=1,
                 after=0,
@@ -213,18 +215,18 @@ async def test_a_broken_destination_resolved_by_hand_reopens_only_for_new_pages(
             event = replace(apply_to_stored_incident(broken, action), at=rig.clock.at)
             over = replace(event.incident, closed_at=rig.clock.at)
             sent = rig.planner.plan(replace(event, incident=over))
-            store.apply(
+            database.apply(
                 Commit(cursor=0, received_at=0.0, incidents=((event.at, over),), notifications=sent), rig.clock.at
             )
             await rig.pass_time(60)
-            assert [one for one in store.open_incidents() if one.category == "monitoring"] == []
+            assert [one for one in database.open_incidents() if one.category == "monitoring"] == []
             oncall.open = True
             await rig.pass_time(70)
             oncall.open = False
-            put(store, rig.planner, ("b", "trigger"))
-            store._db.execute("UPDATE outbox SET created_at = ? WHERE incident = 'i-b'", (rig.clock.at,))
+            put(database, rig.planner, ("b", "trigger"))
+            database._db.execute("UPDATE outbox SET created_at = ? WHERE incident = 'i-b'", (rig.clock.at,))
             await rig.pass_time(40)
-            (again,) = [one for one in store.open_incidents() if one.category == "monitoring"]
+            (again,) = [one for one in database.open_incidents() if one.category == "monitoring"]
     assert again.id != broken.id
     assert received(chat, broken.id) == ["trigger", "resolve"]
     assert received(oncall, broken.id) == []
@@ -239,16 +241,16 @@ async def test_fallbacks_and_escalations_are_not_duplicated_by_a_restart(tmp_pat
     )
     clock, chat, boss = ManualClock(), FakeDestination("chat"), FakeDestination("boss")
     for restart in range(12):
-        with StateStore(tmp_path / "s") as store:
-            rig = DeliveryRig(store, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat, boss)
+        with EngineDatabase(tmp_path / "s") as database:
+            rig = DeliveryRig(database, settings, FakeDestination("log"), UnavailableDestination("oncall"), chat, boss)
             rig.clock.at = clock.at
             if restart == 0:
-                put(store, rig.planner, ("a", "trigger"))
+                put(database, rig.planner, ("a", "trigger"))
             async with running(rig.outbox.run()):
                 await rig.pass_time(2)
             clock.at = rig.clock.at
-    with StateStore(tmp_path / "s") as store:
-        assert sum(one.category == "monitoring" for one in store.incidents()) == 1
+    with EngineDatabase(tmp_path / "s") as database:
+        assert sum(one.category == "monitoring" for one in database.incidents()) == 1
     assert received(chat) == ["trigger"]
     assert received(boss) == ["trigger"]
 
@@ -412,17 +414,17 @@ async def test_the_heartbeat_is_withheld_while_the_engine_is_not_evaluating(tmp_
 
 async def test_time_to_page_is_measured_from_the_first_failure(tmp_path: Path) -> None:
     """It is measured for each destination, and once for the first one other than the log."""
-    with StateStore(tmp_path / "s") as store:
-        rig = DeliveryRig(store, config({"name": "hook"}), FakeDestination("log"), FakeDestination("hook"))
-        put(store, rig.planner, ("a", "trigger"))
+    with EngineDatabase(tmp_path / "s") as database:
+        rig = DeliveryRig(database, config({"name": "hook"}), FakeDestination("log"), FakeDestination("hook"))
+        put(database, rig.planner, ("a", "trigger"))
         rig.clock.at = EPOCH + 0.5  # the first failure was 1.5 s before the opening
         async with running(rig.outbox.run()):
-            await eventually(lambda: not store.pending_counts())
+            await eventually(lambda: not database.pending_counts())
         histograms = rig.outbox.time_to_page.histograms()
         assert set(histograms) == {"log", "hook", "first"}
         assert dict(histograms["first"][0])["2"] == 1.0
         assert histograms["first"][1] == 2.0
-        assert summary(store.times_to_page(0.0)) == TimeToPageSummary(
+        assert summary(database.times_to_page(0.0)) == TimeToPageSummary(
             pages=1, p50_seconds=2.0, p95_seconds=2.0, most_seconds=2.0
         )
 

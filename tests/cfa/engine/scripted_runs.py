@@ -4,7 +4,7 @@ from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import ScriptedEvaluator, entry
 
@@ -48,9 +48,9 @@ class ListFeed:
         return found
 
 
-async def run_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine:
+async def run_once(database: EngineDatabase, feed: ListFeed, **changes: Any) -> Engine:
     """Run an engine until it is killed, without a final snapshot."""
-    engine = await Engine.open(CONFIG, store, feed, ScriptedEvaluator, ("log",))
+    engine = await Engine.open(CONFIG, database, feed, ScriptedEvaluator, ("log",))
     for name, value in changes.items():
         setattr(engine, name, value)
     try:
@@ -60,5 +60,5 @@ async def run_once(store: StateStore, feed: ListFeed, **changes: Any) -> Engine:
     raise AssertionError("the feed ends every life")
 
 
-def stored_messages(store: StateStore) -> list[tuple[str, str, int]]:
-    return [(page["incident"], page["event"], page["n"]) for page in reversed(store.pages(0.0))]
+def stored_messages(database: EngineDatabase) -> list[tuple[str, str, int]]:
+    return [(page["incident"], page["event"], page["n"]) for page in reversed(database.pages(0.0))]

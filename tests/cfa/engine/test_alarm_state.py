@@ -13,7 +13,7 @@ from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.views import overview_of, status_view
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.messages.scenarios import entries_of
@@ -46,8 +46,10 @@ def test_a_page_from_counters_is_an_alarm_and_hides_no_lack_of_data(fields, stat
 @pytest.mark.parametrize(("severity", "state"), [("page", "ALARM"), ("ticket", "OK")])
 async def test_a_page_of_the_counter_pipeline_is_an_alarm(tmp_path, severity, state):
     incident, evaluator = replace(evaluated(FAILING).incidents()[0], severity=severity), evaluated(HEALTHY)
-    with StateStore(tmp_path / "state") as store:
-        engine = await Engine.open(CONFIG, store, object(), lambda _: evaluator, ("log",), clock=lambda: evaluator.at)
+    with EngineDatabase(tmp_path / "state") as database:
+        engine = await Engine.open(
+            CONFIG, database, object(), lambda _: evaluator, ("log",), clock=lambda: evaluator.at
+        )
         engine.counter_pipeline = SimpleNamespace(open_incidents=lambda: [incident])
-        api = Api(engine, store, CfaMetrics(engine, Outbox(store, ())), CollectorRegistry())
+        api = Api(engine, database, CfaMetrics(engine, Outbox(database, ())), CollectorRegistry())
         assert api.current_status().state == state

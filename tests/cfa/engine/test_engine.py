@@ -21,7 +21,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.recovery import STATE_LOST, responding_cells
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, run_once, stored_messages
@@ -47,11 +47,11 @@ EXPECTED_MESSAGES = [
 
 async def test_entries_become_incidents_and_notifications_in_order(tmp_path: Path) -> None:
     """Pages are in the outbox once each, in the order of their events, and tickets are not among the pages."""
-    with StateStore(tmp_path / "s") as store:
-        engine = await run_once(store, ListFeed(TIMELINE))
-        assert stored_messages(store) == EXPECTED_MESSAGES
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await run_once(database, ListFeed(TIMELINE))
+        assert stored_messages(database) == EXPECTED_MESSAGES
         assert engine.cursor == len(TIMELINE)
-        assert {one.id: one.state for one in store.incidents()} == dict.fromkeys(
+        assert {one.id: one.state for one in database.incidents()} == dict.fromkeys(
             ("i-one", "i-two", "i-three"), "closed"
         )
 
@@ -64,7 +64,7 @@ def _never() -> bool:
     return False
 
 
-class CrashingStore(StateStore):
+class CrashingDatabase(EngineDatabase):
     """Crashes just before or after its n-th commit, and writes nothing afterwards."""
 
     def __init__(self, path: Path, commits: int, *, late: bool) -> None:
@@ -94,24 +94,24 @@ def test_a_crash_between_any_two_steps_neither_repeats_nor_loses_a_page(
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "s"
         for batch, commits, late, saves in runs:
-            with CrashingStore(path, commits, late=late) as store:
-                asyncio.run(run_once(store, ListFeed(TIMELINE, batch=batch), _snapshot_due=[_never, _always][saves]))
-        with StateStore(path) as store:
-            asyncio.run(run_once(store, ListFeed(TIMELINE)))
-            assert stored_messages(store) == EXPECTED_MESSAGES
+            with CrashingDatabase(path, commits, late=late) as database:
+                asyncio.run(run_once(database, ListFeed(TIMELINE, batch=batch), _snapshot_due=[_never, _always][saves]))
+        with EngineDatabase(path) as database:
+            asyncio.run(run_once(database, ListFeed(TIMELINE)))
+            assert stored_messages(database) == EXPECTED_MESSAGES
 
 
 async def test_a_batch_that_was_not_committed_is_evaluated_again(tmp_path: Path) -> None:
     """An engine cancelled between evaluating and committing saves no snapshot that would hide the events."""
-    with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await Engine.open(CONFIG, database, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
         engine._save = _cancelled  # type: ignore[method-assign]
         with pytest.raises(asyncio.CancelledError):
             await engine.run()
         del engine
-        assert store.snapshots() == []
-        await run_once(store, ListFeed(TIMELINE))
-        assert stored_messages(store) == EXPECTED_MESSAGES
+        assert database.snapshots() == []
+        await run_once(database, ListFeed(TIMELINE))
+        assert stored_messages(database) == EXPECTED_MESSAGES
 
 
 async def _cancelled(*_: object, **__: object) -> None:
@@ -120,22 +120,24 @@ async def _cancelled(*_: object, **__: object) -> None:
 
 async def test_a_snapshot_at_shutdown_avoids_a_replay(tmp_path: Path) -> None:
     """After an orderly end nothing is replayed, and answered cells are still known."""
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed(TIMELINE))
-        second = await run_once(store, ListFeed(TIMELINE))
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed(TIMELINE))
+        second = await run_once(database, ListFeed(TIMELINE))
         assert second.entries_evaluated == 0
         assert second.responding_cells == {("az1", "standard", "write", "fresh")}
 
 
 async def test_a_damaged_snapshot_falls_back_to_the_one_before(tmp_path: Path) -> None:
     """A snapshot that cannot be read costs a replay, not a start."""
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed(TIMELINE[:4]))
-        await run_once(store, ListFeed(TIMELINE[:6]))
-        store._db.execute("UPDATE snapshots SET judgement = x'ff' WHERE number = (SELECT MAX(number) FROM snapshots)")
-        engine = await run_once(store, ListFeed(TIMELINE))
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed(TIMELINE[:4]))
+        await run_once(database, ListFeed(TIMELINE[:6]))
+        database._db.execute(
+            "UPDATE snapshots SET judgement = x'ff' WHERE number = (SELECT MAX(number) FROM snapshots)"
+        )
+        engine = await run_once(database, ListFeed(TIMELINE))
         assert engine.cursor == len(TIMELINE)
-        assert stored_messages(store) == EXPECTED_MESSAGES
+        assert stored_messages(database) == EXPECTED_MESSAGES
 
 
 async def test_a_gap_in_the_feed_is_skipped_and_counted(tmp_path: Path) -> None:
@@ -147,9 +149,9 @@ async def test_a_gap_in_the_feed_is_skipped_and_counted(tmp_path: Path) -> None:
                 raise FeedGap(5)
             return await super().read(after, limit=limit, wait_seconds=wait_seconds)
 
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed(TIMELINE[:1]))
-        engine = await run_once(store, Gapped([one for one in TIMELINE if one.cursor in (5, 6, 9, 10, 11)]))
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed(TIMELINE[:1]))
+        engine = await run_once(database, Gapped([one for one in TIMELINE if one.cursor in (5, 6, 9, 10, 11)]))
         assert (engine.feed_gaps, engine.cursor) == (1, 11)
 
 
@@ -162,22 +164,22 @@ async def test_a_new_ledger_is_read_from_its_beginning(tmp_path: Path) -> None:
                 raise FeedGap(1)
             return await super().read(after, limit=limit, wait_seconds=wait_seconds)
 
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed([entry(900), entry(901, "trigger", "one")]))
-        engine = await run_once(store, RecreatedFeed([entry(1), entry(2, "resolve", "one")]), _snapshot_due=_never)
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed([entry(900), entry(901, "trigger", "one")]))
+        engine = await run_once(database, RecreatedFeed([entry(1), entry(2, "resolve", "one")]), _snapshot_due=_never)
         assert (engine.feed_gaps, engine.cursor) == (1, 2)
-        assert stored_messages(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
-        assert store.committed_cursor() == 2
+        assert stored_messages(database) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
+        assert database.committed_cursor() == 2
 
 
 async def test_incidents_that_the_evaluator_has_lost_are_closed_and_announced(tmp_path: Path) -> None:
     """Otherwise a page would stay open forever once all snapshots and the feed are lost."""
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed(TIMELINE[:2]))
-        store._db.execute("DELETE FROM snapshots")
-        await run_once(store, ListFeed([entry(20)]))
-        assert stored_messages(store) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
-        ended = store.incident("i-one")
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed(TIMELINE[:2]))
+        database._db.execute("DELETE FROM snapshots")
+        await run_once(database, ListFeed([entry(20)]))
+        assert stored_messages(database) == [("i-one", "trigger", 1), ("i-one", "resolve", 1)]
+        ended = database.incident("i-one")
         assert ended is not None
         assert (ended.state, ended.closed_reason) == ("closed", STATE_LOST)
 
@@ -189,11 +191,11 @@ async def test_the_evaluator_ticks_every_second_while_the_collector_is_down(
     monkeypatch.setattr(engine_module, "TICK_SECONDS", 0.02)
     monkeypatch.setattr(engine_module, "MAX_BACKOFF_SECONDS", 0.1)
     collector = FakeCollector()
-    with StateStore(tmp_path / "s") as store:
+    with EngineDatabase(tmp_path / "s") as database:
         async with serving(collector.application()) as url:
             port = int(url.rsplit(":", 1)[1])
             client = CollectorClient(url)
-            engine = await Engine.open(CONFIG, store, client, ScriptedEvaluator, ("log",))
+            engine = await Engine.open(CONFIG, database, client, ScriptedEvaluator, ("log",))
             evaluator = engine.evaluator
             assert isinstance(evaluator, ScriptedEvaluator)
             task = asyncio.create_task(engine.run())
@@ -290,8 +292,8 @@ async def test_kill_9_at_any_moment_neither_repeats_nor_loses_a_page(tmp_path: P
                 await eventually(lambda: len({one["notice"] for one in receiver.got}) == 3 * 4 * rounds, 20)
             os.kill(child.pid, signal.SIGKILL)
             await child.wait()
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        pages = [page for page in store.pages(0.0) if page["destination"] == "webhook"]
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        pages = [page for page in database.pages(0.0) if page["destination"] == "webhook"]
     assert len(pages) == len({(page["incident"], page["event"], page["n"]) for page in pages}) == 3 * 4 * rounds
     for run in range(4):
         for number in range(rounds):
@@ -307,21 +309,21 @@ def _more_than(receiver: Receiver, number: int) -> Callable[[], bool]:
 
 async def test_the_state_of_an_incident_never_goes_back_during_a_replay(tmp_path: Path) -> None:
     """Replayed older states do not overwrite the newest one."""
-    with StateStore(tmp_path / "s") as store:
-        await run_once(store, ListFeed(TIMELINE))
-        store._db.execute("DELETE FROM snapshots")
-        engine = await run_once(store, ListFeed(TIMELINE[:4]))
+    with EngineDatabase(tmp_path / "s") as database:
+        await run_once(database, ListFeed(TIMELINE))
+        database._db.execute("DELETE FROM snapshots")
+        engine = await run_once(database, ListFeed(TIMELINE[:4]))
         assert [one.state for one in engine.evaluator.incidents()] == ["open"]
-        assert (store.open_incidents(), stored_messages(store)) == ([], EXPECTED_MESSAGES)
+        assert (database.open_incidents(), stored_messages(database)) == ([], EXPECTED_MESSAGES)
 
 
 async def test_a_full_disk_is_named_and_loses_no_page(tmp_path: Path) -> None:
     """The engine blames its own disk, not the collector, and pages when there is room."""
-    with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
-        with mock.patch.object(store, "apply", side_effect=sqlite3.OperationalError("database or disk is full")):
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await Engine.open(CONFIG, database, ListFeed(TIMELINE), ScriptedEvaluator, ("log",))
+        with mock.patch.object(database, "apply", side_effect=sqlite3.OperationalError("database or disk is full")):
             run = asyncio.ensure_future(engine.run())
             await eventually(lambda: "disk is full" in (engine.feed_error or ""))
         with pytest.raises(Killed):
             await run
-        assert (stored_messages(store), engine.feed_error) == (EXPECTED_MESSAGES, None)
+        assert (stored_messages(database), engine.feed_error) == (EXPECTED_MESSAGES, None)

@@ -8,7 +8,7 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
@@ -105,9 +105,9 @@ def test_stored_incidents_and_actions_get_the_new_name(tmp_path):
     story.run(10, down("shop"))
     mute = Mute(id="s", kind="silence", scope={"service": "shop"}, starts_at=0, ends_at=1, author="shop")
     action = RecordedAction(number=1, after=0, at=0, action=OperatorAction(kind="mute", by="a", subject="s", mute=mute))
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        store.apply(Commit(incidents=((START, story.evaluator.incidents()[0]),), actions=(action,)), START)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(incidents=((START, story.evaluator.incidents()[0]),), actions=(action,)), START)
         rename_stored_services(tmp_path / "cfa.sqlite", Renames({"shop": "market"}))
-        (incident,), (recorded,) = store.incidents(), store.actions_after(0)
+        (incident,), (recorded,) = database.incidents(), database.actions_after(0)
     assert (incident.services, incident.affected[0].service) == (("market",), "market")
     assert (recorded.action.mute.scope, recorded.action.mute.author) == ({"service": "market"}, "shop")

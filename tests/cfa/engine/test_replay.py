@@ -11,7 +11,7 @@ from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.views import status_view
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import START, World, dns_empty, power_off
 
@@ -46,10 +46,10 @@ class InterruptedFeed:
         return found
 
 
-async def run_until_killed(store: StateStore, batches: int, chance: random.Random, *, saves: float) -> bool:
+async def run_until_killed(database: EngineDatabase, batches: int, chance: random.Random, *, saves: float) -> bool:
     """Run until killed, and return whether the feed's end was reached."""
     source = InterruptedFeed(batches, chance)
-    engine = await Engine.open(CONFIG, store, source, Evaluator, ("log", "hook"))
+    engine = await Engine.open(CONFIG, database, source, Evaluator, ("log", "hook"))
     engine._snapshot_due = lambda: chance.random() < saves  # type: ignore[method-assign]
     commit = engine._save
 
@@ -66,9 +66,9 @@ async def run_until_killed(store: StateStore, batches: int, chance: random.Rando
     raise AssertionError("every life ends")
 
 
-def stored_messages(store: StateStore) -> list[tuple[Any, ...]]:
+def stored_messages(database: EngineDatabase) -> list[tuple[Any, ...]]:
     names = ("incident", "event", "n", "at", "destination")
-    return sorted(tuple(page[name] for name in names) for page in store.pages(0.0))
+    return sorted(tuple(page[name] for name in names) for page in database.pages(0.0))
 
 
 async def run_until_done(
@@ -76,10 +76,10 @@ async def run_until_done(
 ) -> tuple[list[tuple[Any, ...]], list[Any], int]:
     """Restart until the feed ends. Return the notifications, the final incidents and the number of runs."""
     chance, count = random.Random(seed), 1
-    with StateStore(path) as store:
-        while not await run_until_killed(store, batches, chance, saves=saves):
+    with EngineDatabase(path) as database:
+        while not await run_until_killed(database, batches, chance, saves=saves):
             count += 1
-        return stored_messages(store), [one.to_json() for one in store.incidents()], count
+        return stored_messages(database), [one.to_json() for one in database.incidents()], count
 
 
 @pytest.mark.proof(part="alerts", ci=True)

@@ -16,7 +16,7 @@ from cfa.engine.engine import Engine
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.timeline import MAX_ENTRIES
 from cfa.standby.lease import Lease
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.statistics.windows import WINDOWS
 from collector.api.lease import Leases
 from collector.api.leases import LeaseApi
@@ -37,11 +37,11 @@ async def test_an_idle_engine_commits_only_occasional_snapshots(tmp_path, monkey
             now[0] = float(after + 1)
             return await super().read(after, **options)
 
-    with StateStore(tmp_path / "s") as store:
-        apply = store.apply
-        monkeypatch.setattr(store, "apply", lambda commit, at: commits.append(commit) or apply(commit, at))
+    with EngineDatabase(tmp_path / "s") as database:
+        apply = database.apply
+        monkeypatch.setattr(database, "apply", lambda commit, at: commits.append(commit) or apply(commit, at))
         feed = OnePerSecond([entry(n, *(("trigger", "one") if n == 200 else ())) for n in range(1, 301)], batch=1)
-        engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",), monotonic=lambda: now[0])
+        engine = await Engine.open(CfaConfig(), database, feed, ScriptedEvaluator, ("log",), monotonic=lambda: now[0])
         with pytest.raises(Killed):
             await engine.run()
     assert [commit.cursor for commit in commits] == [5, 5 + SNAPSHOT_REST_SECONDS, 200, 300]
@@ -81,11 +81,11 @@ async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path, monkey
     )
     async with serving(app) as url:
         config = story.config.cfa.model_copy(update={"collector": url, "data_dir": tmp_path})
-        with StateStore(tmp_path / "s") as store:
-            async with process.build(config, store, process.Ports()) as built, running(built.run()):
+        with EngineDatabase(tmp_path / "s") as database:
+            async with process.build(config, database, process.Ports()) as built, running(built.run()):
                 await eventually(lambda: built.engine.cursor == 901, 120)
-                await eventually(partial(store.run, lambda: not store.has_missed_entries()), 120)
-            restored = await Engine.open(config, store, ListFeed([]), type(story.evaluator), ("log",))
+                await eventually(partial(database.run, lambda: not database.has_missed_entries()), 120)
+            restored = await Engine.open(config, database, ListFeed([]), type(story.evaluator), ("log",))
     statistics, n = restored.evaluator.statistics, len(starts)
     month = statistics.windows.counts_over(WINDOWS[-1][1]).sum(axis=1)
     assert month[statistics.cube.node_index(("service", ("shop",)))].tolist() == [30 * n + 2, 2 * n, 32]
@@ -125,16 +125,16 @@ def test_a_long_timeline_keeps_its_start_its_end_and_what_operators_wrote():
 
 async def test_after_a_repair_an_open_page_is_stored_again_and_not_repeated(tmp_path):
     path, entries = tmp_path / "cfa.sqlite", [entry(1, "trigger", "one"), entry(2)]
-    with StateStore(path) as store:
-        await run_once(store, ListFeed(entries[:1]))
-        (page,) = store._db.execute("SELECT rootpage FROM sqlite_master WHERE name = 'incidents'").fetchone()
+    with EngineDatabase(path) as database:
+        await run_once(database, ListFeed(entries[:1]))
+        (page,) = database._db.execute("SELECT rootpage FROM sqlite_master WHERE name = 'incidents'").fetchone()
     with path.open("r+b") as file:
         file.seek((page - 1) * 4096)
         file.write(bytes(4096))
-    with StateStore(path) as store:
-        assert store.open_incidents() == []
-        await run_once(store, ListFeed(entries))
-        assert ([each.id for each in store.open_incidents()], stored_messages(store)) == (
+    with EngineDatabase(path) as database:
+        assert database.open_incidents() == []
+        await run_once(database, ListFeed(entries))
+        assert ([each.id for each in database.open_incidents()], stored_messages(database)) == (
             ["i-one"],
             [("i-one", "trigger", 1)],
         )

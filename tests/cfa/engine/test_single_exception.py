@@ -30,7 +30,7 @@ STAGES = [
     "cfa.delivery.planning.Planner._steps",
     "cfa.delivery.planning.pack",
     "cfa.delivery.planning.Planner._is_worth_sending",
-    "cfa.state.database.StateStore._save_notification",
+    "cfa.state.database.EngineDatabase._save_notification",
     "cfa.delivery.destinations.webhook.webhook_body",
 ]
 

@@ -16,7 +16,7 @@ from cfa.engine.engine import Engine
 from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.merging import HOLD_SECONDS, REPLAY_TIMEOUT_SECONDS, FeedMerger, FeedRun
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.engine.scripted_runs import Killed
 from tests.cfa.shell_world import EPOCH, ScriptedEvaluator, entry
@@ -194,10 +194,10 @@ def split_feeds(seed: int) -> dict[str, MemoryFeed]:
     return {name: MemoryFeed(found, rng) for name, found in lists.items()}
 
 
-async def run_until_killed(store: StateStore, feeds: dict[str, MemoryFeed], entries: int) -> Engine:
+async def run_until_killed(database: EngineDatabase, feeds: dict[str, MemoryFeed], entries: int) -> Engine:
     """Run an engine until it has evaluated so many entries, then kill it."""
-    feed = MergedFeed(dict(feeds), await store.run(store.merge_order))
-    engine = await Engine.open(CfaConfig(), store, feed, ScriptedEvaluator, ("log",))
+    feed = MergedFeed(dict(feeds), await database.run(database.merge_order))
+    engine = await Engine.open(CfaConfig(), database, feed, ScriptedEvaluator, ("log",))
     engine._snapshot_due = lambda: engine.cursor % 5 == 0 or engine.cursor >= entries  # type: ignore[method-assign]
     commit = engine._save
 
@@ -224,12 +224,12 @@ def test_an_engine_with_two_feeds_sends_each_page_once_despite_repeated_kills(en
     """The feeds' timing differs in every run."""
 
     async def restarts() -> None:
-        with tempfile.TemporaryDirectory() as folder, StateStore(Path(folder) / "s") as store:
+        with tempfile.TemporaryDirectory() as folder, EngineDatabase(Path(folder) / "s") as database:
             for number, end in enumerate([*ends, 12]):
-                engine = await run_until_killed(store, split_feeds(seed + number), end)
+                engine = await run_until_killed(database, split_feeds(seed + number), end)
                 if engine.cursor == 12:  # a further run would have nothing to read
                     break
-            sent = sorted((page["incident"], page["event"], page["n"]) for page in store.pages(0.0))
+            sent = sorted((page["incident"], page["event"], page["n"]) for page in database.pages(0.0))
             assert sent == sorted(
                 [(f"i-{name}{n}", "trigger", 1) for name in ("one", "two") for n in (0, 1)]
                 + [(f"i-one{n}", "update", 1) for n in (0, 1)]
@@ -240,26 +240,26 @@ def test_an_engine_with_two_feeds_sends_each_page_once_despite_repeated_kills(en
 
 async def test_evaluation_continues_while_one_collector_is_down(tmp_path: Path) -> None:
     """Its entries follow when it is back."""
-    with StateStore(tmp_path / "s") as store:
+    with EngineDatabase(tmp_path / "s") as database:
         feeds = split_feeds(1)
         feeds["b"].away = True
-        engine = await run_until_killed(store, feeds, 4)
-        assert {one.id for one in store.incidents()} == {"i-one0", "i-one1"}
+        engine = await run_until_killed(database, feeds, 4)
+        assert {one.id for one in database.incidents()} == {"i-one0", "i-one1"}
         states = {one.url: (one.ok, one.error) for one in engine.feeds}
         assert states == {"a": (True, None), "b": (False, "away")}
         assert all(one.since is not None for one in engine.feeds)
         feeds["b"].away = False
-        engine = await run_until_killed(store, feeds, 12)
+        engine = await run_until_killed(database, feeds, 12)
         assert engine.cursor == 12
-        assert {one.id for one in store.incidents()} > {"i-two0", "i-two1"}
+        assert {one.id for one in database.incidents()} > {"i-two0", "i-two1"}
 
 
 async def test_a_gap_in_one_feed_is_skipped(tmp_path: Path) -> None:
     """Entries that one collector no longer has are skipped; nothing else is."""
-    with StateStore(tmp_path / "s") as store:
+    with EngineDatabase(tmp_path / "s") as database:
         feeds = split_feeds(1)
         feeds["b"].gone = 2
-        engine = await run_until_killed(store, feeds, 10)
+        engine = await run_until_killed(database, feeds, 10)
         assert engine.entries_evaluated == 10
 
 

@@ -33,7 +33,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification
 from cfa.messages.labels import alert_labels
 from cfa.messages.message import MessageContext
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import (
     EPOCH,
@@ -75,19 +75,19 @@ class FakeDestination:
 class World:
     """The runner over a real store, with a clock of our own and a destination that may be dead."""
 
-    def __init__(self, store: StateStore, config: FireDrill | None = None) -> None:
-        self.now, self.store = scheduled_times(FireDrill(), EPOCH)[1] - 30.0, store
+    def __init__(self, database: EngineDatabase, config: FireDrill | None = None) -> None:
+        self.now, self.database = scheduled_times(FireDrill(), EPOCH)[1] - 30.0, database
         self.routes = Routes.everywhere(("log", "oncall"))
-        self.own = Committer(store, Planner(self.routes, "local"), lambda: self.now, lambda: self.now)
-        self.drills = FireDrillRunner(config or FireDrill(), "local", store, self.own, clock=lambda: self.now)
+        self.own = Committer(database, Planner(self.routes, "local"), lambda: self.now, lambda: self.now)
+        self.drills = FireDrillRunner(config or FireDrill(), "local", database, self.own, clock=lambda: self.now)
 
     async def pass_time(self, seconds: float, *, taking: tuple[str, ...] = ("log", "oncall")) -> None:
         """Step once a second. Destinations in ``taking`` accept their notifications half a second later."""
         for _ in range(int(seconds)):
             await self.drills.poll()
             for name in taking:
-                for one in self.store.waiting(name):
-                    self.store.mark_delivered(one.number, self.now + 0.5)
+                for one in self.database.waiting(name):
+                    self.database.mark_delivered(one.number, self.now + 0.5)
             self.now += 1
 
     def real(self, event: str = "trigger") -> None:
@@ -97,7 +97,7 @@ class World:
         notification = Notification(
             incident=one, notify=event, n=1, destination="log", at=self.now, reason="", labels={}
         )  # type: ignore[arg-type]
-        self.store.apply(
+        self.database.apply(
             Commit(cursor=0, received_at=0.0, incidents=((self.now, one),), notifications=(notification,)), self.now
         )
 
@@ -172,61 +172,66 @@ def test_a_drill_shorter_than_its_objective_is_rejected() -> None:
 @pytest.mark.slow
 async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> None:
     """Each destination gets one page and one resolve. The drill is timed, and is not listed among real incidents."""
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        world = World(store)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        world = World(database)
         await world.pass_time(29)
         assert world.drills.view()["last"] is None
         await world.pass_time(300)
         assert (world.last["passed"], world.last["ended_because"]) == (True, "fire_drill_over")
         assert [(one["name"], one["seconds"]) for one in world.last["destinations"]] == [("log", 0.5), ("oncall", 0.5)]
-        kinds = store._db.execute("SELECT destination, notify FROM outbox ORDER BY destination, number").fetchall()
+        kinds = database._db.execute("SELECT destination, notify FROM outbox ORDER BY destination, number").fetchall()
         assert kinds == [(name, kind) for name in ("log", "oncall") for kind in ("trigger", "resolve")]
-        assert (store.incidents(), store.open_incidents(), store.pages(0.0), store.pages_by_event()) == ([], [], [], {})
-        assert store.times_to_page(0.0) == []
+        assert (database.incidents(), database.open_incidents(), database.pages(0.0), database.pages_by_event()) == (
+            [],
+            [],
+            [],
+            {},
+        )
+        assert database.times_to_page(0.0) == []
         await world.pass_time(3600)
-        assert len(store.fire_drills(10)) == 1
+        assert len(database.fire_drills(10)) == 1
 
 
 async def test_a_late_drill_opens_a_ticket_until_a_drill_is_on_time(tmp_path: Path) -> None:
     """The ticket opens when the objective is missed. Undelivered messages are abandoned."""
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        world = World(store)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        world = World(database)
         await world.pass_time(59, taking=("log",))
-        assert store.open_incidents() == []
+        assert database.open_incidents() == []
         await world.pass_time(3, taking=("log",))
-        (ticket,) = store.open_incidents()
+        (ticket,) = database.open_incidents()
         assert (ticket.severity, ticket.scope) == ("ticket", {"fire_drill": "oncall"})
         await world.pass_time(120, taking=("log",))
         assert world.last["passed"] is False
-        assert "trigger" not in [one.notification.notify for one in store.waiting("oncall")]
+        assert "trigger" not in [one.notification.notify for one in database.waiting("oncall")]
         world.now += 7 * 86_400 - 300
         await world.pass_time(300)
-        assert (world.last["passed"], store.open_incidents()) == (True, [])
+        assert (world.last["passed"], database.open_incidents()) == (True, [])
 
 
 async def test_a_resolved_ticket_reopens_only_for_the_next_late_drill(tmp_path: Path) -> None:
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        world = World(store)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        world = World(database)
         await world.pass_time(62, taking=("log",))
-        (ticket,) = store.open_incidents()
+        (ticket,) = database.open_incidents()
         done = RecordedAction(
             number=1, after=0, at=world.now, action=OperatorAction(kind="resolve", by="ann", subject=ticket.id)
         )
         await world.own.commit([apply_to_stored_incident(ticket, done)])
         await world.pass_time(200, taking=("log",))
-        assert store.open_incidents() == []
+        assert database.open_incidents() == []
         world.now += 7 * 86_400 - 262
         await world.pass_time(62, taking=("log",))
-        assert [one.scope for one in store.open_incidents()] == [ticket.scope]
+        assert [one.scope for one in database.open_incidents()] == [ticket.scope]
 
 
 async def test_a_real_page_takes_priority_over_a_drill(tmp_path: Path) -> None:
     """A drill waits for a real page to end, and a running drill ends when one opens."""
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        world = World(store)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        world = World(database)
         world.real()
         await world.pass_time(120)
-        assert store.fire_drills() == []
+        assert database.fire_drills() == []
         world.real("resolve")
         await world.pass_time(3)
         assert world.last["ended_at"] is None

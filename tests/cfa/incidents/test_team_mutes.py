@@ -140,11 +140,11 @@ async def test_old_revisions_are_kept_as_long_as_their_repeating_window(company)
     await mute_ops(company, repeat="daily")
     await reconfigure(company, SWAPPED)
     much_later = company.alarm.engine.now() + 5_000 * DAY
-    await company.store.run(company.store.delete_expired, much_later)
+    await company.database.run(company.database.delete_expired, much_later)
     assert len(await company.actions()) == 2
 
     await company.act("expire", "m")
-    await company.store.run(company.store.delete_expired, much_later)
+    await company.database.run(company.database.delete_expired, much_later)
     assert await company.actions() == []
 
 

@@ -28,7 +28,7 @@ from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Triage
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.incidents.empty_feed import EmptyFeed
@@ -308,8 +308,8 @@ async def test_an_action_is_durable_once_it_is_confirmed(tmp_path: Path) -> None
         kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9)
     )
     wanted = replace(wanted, mute=replace(wanted.mute, starts_at=4e9 - 60))  # type: ignore[type-var]
-    with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await Engine.open(CfaConfig(), database, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine._snapshot_due = lambda: False  # type: ignore[method-assign]
         task = asyncio.ensure_future(engine.run())
         assert isinstance(await engine.act(wanted), RecordedAction)
@@ -317,8 +317,8 @@ async def test_an_action_is_durable_once_it_is_confirmed(tmp_path: Path) -> None
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
-    with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await Engine.open(CfaConfig(), database, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         task = asyncio.ensure_future(engine.run())
         again = await engine.act(wanted)
         assert getattr(again, "reason", None) == "exists"
@@ -331,18 +331,18 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
     """One about a broken destination is changed in the store. One about a table is journaled for the bulk runner."""
     path = incident("pager", category="monitoring", scope={"destination": "oncall"}, side="server")
     table, over = incident("table", scope={"table": "orders"}), incident("over", state="closed", closed_at=EPOCH + 9)
-    with StateStore(tmp_path / "s") as store:
+    with EngineDatabase(tmp_path / "s") as database:
         kept = tuple((EPOCH, one) for one in (path, table, over, incident("nobodys")))
-        store.apply(
+        database.apply(
             Commit(cursor=0, received_at=0.0, incidents=kept, notifications=(older_message(path, "log"),)), EPOCH
         )
         engine = await Engine.open(
-            CfaConfig(), store, EmptyFeed(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100
+            CfaConfig(), database, EmptyFeed(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100
         )
         woken: list[int] = []
 
         async def acted() -> None:
-            woken.append(len(store.actions_after(0)))
+            woken.append(len(database.actions_after(0)))
 
         engine.counter_pipeline = SimpleNamespace(
             open_incidents=lambda: [table], apply_actions=acted, is_quiet=lambda _: False
@@ -354,14 +354,14 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
             return getattr(found, "reason", None)
 
         assert await act("acknowledge", "i-table") is None
-        assert store.incident("i-table") == table
+        assert database.incident("i-table") == table
         assert [await act(kind, "i-pager", "x") for kind in ("acknowledge", "note", "resolve", "resolve")] == [
             None,
             None,
             None,
             "not_open",
         ]
-        found = store.incident("i-pager")
+        found = database.incident("i-pager")
         assert found is not None
         assert (found.state, found.closed_reason, found.acknowledged_by) == ("closed", "resolved_by_hand", "ann")
         assert [(e.event, e.by) for e in found.timeline[1:]] == [
@@ -369,7 +369,7 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
             ("noted", "ann"),
             ("closed", "ann"),
         ]
-        assert [(one["event"], one["destination"]) for one in store.pages(0.0)] == [
+        assert [(one["event"], one["destination"]) for one in database.pages(0.0)] == [
             ("resolve", "log"),
             ("update", "log"),
             ("trigger", "log"),
@@ -383,12 +383,12 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
 
 
 async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> None:
-    with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+    with EngineDatabase(tmp_path / "s") as database:
+        engine = await Engine.open(CfaConfig(), database, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine.counter_pipeline = SimpleNamespace(open_incidents=lambda: [incident("table", scope={"table": "orders"})])
         registry = CollectorRegistry()
-        outbox = Outbox(store, ())
-        api = Api(engine, store, CfaMetrics(engine, outbox), registry)
+        outbox = Outbox(database, ())
+        api = Api(engine, database, CfaMetrics(engine, outbox), registry)
         assert api.current_status().incidents_open == 1
 
 

@@ -13,7 +13,7 @@ from cfa.openapi.description import JSON
 from cfa.openapi.routes import ROUTES
 from cfa.process import Ports, build
 from cfa.standby.pair import PairMember
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_requests import MuteBody
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.incidents.empty_feed import EmptyFeed
@@ -39,7 +39,7 @@ async def engine_of(story: Story, folder):
     )
     ledger = web.Application()
     ledger.router.add_get("/v1/points", no_points)
-    with StateStore(folder / "state.db") as store:
+    with EngineDatabase(folder / "state.db") as database:
         async with TestServer(ledger) as server:
             own = {
                 "data_dir": folder,
@@ -47,7 +47,7 @@ async def engine_of(story: Story, folder):
                 "operator_token_file": None,
                 "collector_token_file": None,
             }
-            async with build(story.config.cfa.model_copy(update=own), store, ports) as built:
+            async with build(story.config.cfa.model_copy(update=own), database, ports) as built:
                 yield built
 
 

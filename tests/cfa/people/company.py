@@ -18,7 +18,7 @@ from cfa import process
 from cfa.api.routes import build_access
 from cfa.standby.follower import Follower
 from cfa.standby.pair import PairMember
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from dashboards.config import ConsoleConfig
 from dashboards.console import app as console
 from fivenines_core.io.listener import listening
@@ -113,16 +113,16 @@ class Company(Site):
             await super()._boot()
         await self._engine_stack.enter_async_context(listening(self.alarm.app, "127.0.0.1", self.config.port))
 
-    def _build_leader(self, build, config, store, ports):
-        store.track_changes()
-        store.become_primary(1)
-        return build(config, store, ports, _Leader(config, store, None, build_access(config)))
+    def _build_leader(self, build, config, database, ports):
+        database.track_changes()
+        database.become_primary(1)
+        return build(config, database, ports, _Leader(config, database, None, build_access(config)))
 
     async def take_over(self):
         """Let a standby copy the database over HTTP, and go on with nothing but that copy."""
         self.folder /= "standby"
         self.folder.mkdir()
-        with StateStore(self.folder / "cfa.sqlite") as copy:
+        with EngineDatabase(self.folder / "cfa.sqlite") as copy:
             copy.track_changes()
             follower = Follower(self.config.pair.model_copy(update={"name": "b"}), copy)
             async with running(follower.run()):
@@ -138,8 +138,8 @@ class Company(Site):
     async def stand_by(self):
         """Serve the standby's application in place of the active engine's, and return it."""
         await self._engine_stack.aclose()
-        self.store = self._engine_stack.enter_context(StateStore(self.folder / "cfa.sqlite"))
-        app = PairMember(self.config, self.store, None, build_access(self.config))._build_standby_app()
+        self.database = self._engine_stack.enter_context(EngineDatabase(self.folder / "cfa.sqlite"))
+        app = PairMember(self.config, self.database, None, build_access(self.config))._build_standby_app()
         await self._engine_stack.enter_async_context(listening(app, "127.0.0.1", self.config.port))
         return app
 
@@ -204,7 +204,7 @@ class Company(Site):
 
     async def actions(self):
         """Return the kind and the author of each action so far."""
-        journal = await self.store.run(self.store.newest_actions, 0.0)
+        journal = await self.database.run(self.database.newest_actions, 0.0)
         return [(entry.action.kind, entry.action.by) for entry in reversed(journal)]
 
 

@@ -21,7 +21,7 @@ from cfa.delivery.planning import Planner
 from cfa.standby import follower
 from cfa.standby.lease import Lease
 from cfa.state import replica_rows
-from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.state.replica_rows import ReplicaPosition
 from tests.cfa.delivery.outbox_support import put
 from tests.cfa.shell_world import EPOCH, FakeCollector, Receiver, entry, eventually, serving
@@ -58,11 +58,11 @@ async def test_without_a_collector_no_engine_gets_the_lease() -> None:
     await alone.close()
 
 
-def contents(store: StateStore) -> dict[str, list[Any]]:
-    return {name: sorted(map(repr, store._db.execute(f"SELECT * FROM {name}"))) for name in store._keys}
+def contents(database: EngineDatabase) -> dict[str, list[Any]]:
+    return {name: sorted(map(repr, database._db.execute(f"SELECT * FROM {name}"))) for name in database._keys}
 
 
-def copied(source: StateStore, target: StateStore) -> None:
+def copied(source: EngineDatabase, target: EngineDatabase) -> None:
     """Copy the database as a standby does, without the network."""
     here = target.position()
     answer = source.changes(here.seq, active=True)
@@ -89,8 +89,8 @@ def test_the_copy_equals_the_original_whenever_it_is_made(steps: list[str]) -> N
 
     with (
         tempfile.TemporaryDirectory() as folder,
-        StateStore(Path(folder) / "a") as one,
-        StateStore(Path(folder) / "b") as two,
+        EngineDatabase(Path(folder) / "a") as one,
+        EngineDatabase(Path(folder) / "b") as two,
     ):
         planner = Planner(("log", "hook"), "local")
         put(two, planner, ("stale", "trigger"))  # what was there before is replaced
@@ -118,7 +118,7 @@ def test_records_of_deletions_expire(tmp_path: Path, monkeypatch: pytest.MonkeyP
     """A follower that is too far behind copies everything instead."""
     monkeypatch.setattr(replica_rows, "PRUNE_EVERY", 200)
     monkeypatch.setattr(replica_rows, "PRUNE_BEHIND", 100)
-    with StateStore(tmp_path / "a") as one, StateStore(tmp_path / "b") as two:
+    with EngineDatabase(tmp_path / "a") as one, EngineDatabase(tmp_path / "b") as two:
         one.track_changes()
         two.track_changes()
         one.apply(Commit(cursor=1, received_at=EPOCH, snapshot=_snapshot(1)), EPOCH)

@@ -12,7 +12,7 @@ from cfa import process
 from cfa.delivery.planning import Planner
 from cfa.incidents.incident import IncidentEvent
 from cfa.state import file as state_file
-from cfa.state.database import RETENTION_SECONDS, Commit, StateStore
+from cfa.state.database import RETENTION_SECONDS, Commit, EngineDatabase
 from fivenines_core.io.troubles import TROUBLES
 from tests.cfa.process_support import config_for
 from tests.cfa.shell_world import FakeCollector, incident, running, serving
@@ -45,8 +45,8 @@ def troubles():
 
 
 def fill(path, count):
-    with StateStore(path) as store:
-        store.apply(pages(*range(count)), 1.0)
+    with EngineDatabase(path) as database:
+        database.apply(pages(*range(count)), 1.0)
 
 
 def zero_a_leaf(path, text):
@@ -59,14 +59,14 @@ def zero_a_leaf(path, text):
 async def test_changes_made_on_a_full_disk_are_written_afterwards(tmp_path):
     path = tmp_path / "cfa.sqlite"
     fill(path, 1)
-    with StateStore(path) as store:
+    with EngineDatabase(path) as database:
         with full_disk():
-            new = await store.run(store.apply, pages("new"), 2.0)
-            waiting = await store.run(store.waiting, "hook")
-            await store.run(store.mark_delivered, [pending.number for pending in waiting], 3.0)
+            new = await database.run(database.apply, pages("new"), 2.0)
+            waiting = await database.run(database.waiting, "hook")
+            await database.run(database.mark_delivered, [pending.number for pending in waiting], 3.0)
             during = troubles()
         assert (new, len(waiting), during) == (1, 2, {"cannot_store"})
-        assert await store.run(store.apply, pages("new"), 4.0) == 0
+        assert await database.run(database.apply, pages("new"), 4.0) == 0
         assert not troubles()
         with contextlib.closing(sqlite3.connect(path)) as reader:
             assert reader.execute("SELECT delivered_at FROM outbox").fetchall() == [(3.0,), (3.0,)]
@@ -79,17 +79,17 @@ async def test_the_database_opens_on_a_full_disk(tmp_path, before):
     if before == "stopped":
         fill(path, 1)
     elif before == "killed":
-        with StateStore(tmp_path / "live") as store:
-            store.apply(pages(0), 1.0)
+        with EngineDatabase(tmp_path / "live") as database:
+            database.apply(pages(0), 1.0)
             for suffix in ("", "-wal"):
                 (tmp_path / f"cfa.sqlite{suffix}").write_bytes((tmp_path / f"live{suffix}").read_bytes())
     with full_disk():
-        store = StateStore(path)
-        await store.run(store.apply, pages("new"), 2.0)
+        database = EngineDatabase(path)
+        await database.run(database.apply, pages("new"), 2.0)
         during = troubles()
-    store.close()
-    with StateStore(path) as store:
-        assert {each.id for each in store.incidents()} == {"i-new"} | (set() if before == "nothing" else {"i-0"})
+    database.close()
+    with EngineDatabase(path) as database:
+        assert {each.id for each in database.incidents()} == {"i-new"} | (set() if before == "nothing" else {"i-0"})
     assert (during, troubles()) == ({"cannot_store"}, set())
 
 
@@ -102,43 +102,43 @@ async def test_a_damaged_file_is_set_aside_and_what_is_readable_is_kept(tmp_path
     else:
         data = path.read_bytes()
         path.write_bytes(data[: len(data) // 2] if damage == "truncated" else b"x" * 100 + data[100:])
-    with StateStore(path) as store:
-        assert len(store.incidents()) >= kept
-        assert len(store.waiting("hook")) >= kept
-        assert await store.run(store.apply, pages("new"), 2.0) == 1
+    with EngineDatabase(path) as database:
+        assert len(database.incidents()) >= kept
+        assert len(database.waiting("hook")) >= kept
+        assert await database.run(database.apply, pages("new"), 2.0) == 1
     assert troubles() == {"data_damaged"}
     assert len(list(tmp_path.glob("cfa.sqlite.damaged-*[0-9]"))) == 1
-    with StateStore(path) as store:
-        assert (store.repairs, store.incident("i-new").id) == (0, "i-new")
+    with EngineDatabase(path) as database:
+        assert (database.repairs, database.incident("i-new").id) == (0, "i-new")
 
 
 @pytest.mark.parametrize("damage", ["page", "json"])
 async def test_damage_while_running_fails_no_call_and_reuses_no_number(tmp_path, damage):
     path = tmp_path / "cfa.sqlite"
     fill(path, 100)
-    with StateStore(path) as store:
-        store.track_changes()
-        store.become_primary(7)
-        store._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    with EngineDatabase(path) as database:
+        database.track_changes()
+        database.become_primary(7)
+        database._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
         if damage == "page":
             zero_a_leaf(path, b'{"incident":{"id":"i-99"')
         else:
             path.write_bytes(path.read_bytes().replace(b'{"incident":{"id":"i-99"', b'{"incident":{"id"-"i-99"'))
-        store._db.execute("PRAGMA shrink_memory")
-        assert 90 <= len(await store.run(store.waiting, "hook")) < 100
-        await store.run(store.apply, pages("new"), 2.0)
-        assert store.waiting("hook")[-1].number > 100
-        assert (store.is_in_memory, store.changes(0, active=True).epoch) == (False, 7)
+        database._db.execute("PRAGMA shrink_memory")
+        assert 90 <= len(await database.run(database.waiting, "hook")) < 100
+        await database.run(database.apply, pages("new"), 2.0)
+        assert database.waiting("hook")[-1].number > 100
+        assert (database.is_in_memory, database.changes(0, active=True).epoch) == (False, 7)
     assert troubles() == {"data_damaged"}
 
 
 def test_the_file_shrinks_when_old_incidents_expire(tmp_path):
     path = tmp_path / "cfa.sqlite"
-    with StateStore(path) as store:
-        store.apply(pages(*range(50), summary="x" * 30_000, state="closed", closed_at=2.0), 1.0)
+    with EngineDatabase(path) as database:
+        database.apply(pages(*range(50), summary="x" * 30_000, state="closed", closed_at=2.0), 1.0)
     before = path.stat().st_size
-    with StateStore(path) as store:
-        store.delete_expired(RETENTION_SECONDS + 10)
+    with EngineDatabase(path) as database:
+        database.delete_expired(RETENTION_SECONDS + 10)
         assert path.stat().st_size < before / 10
 
 
@@ -146,28 +146,28 @@ async def test_a_start_with_a_clock_that_is_years_ahead_deletes_no_incident(tmp_
     now, ready = time.time(), asyncio.Event()
     async with serving(FakeCollector().application()) as feed_url:
         config = config_for(tmp_path, feed_url)
-        with StateStore(config.data_dir / "cfa.sqlite") as store:
-            store.apply(pages("past", state="closed", closed_at=now), now)
+        with EngineDatabase(config.data_dir / "cfa.sqlite") as database:
+            database.apply(pages("past", state="closed", closed_at=now), now)
         monkeypatch.setattr(time, "time", lambda: now + 2 * RETENTION_SECONDS)
         async with running(process.run(config, ready)):
             await ready.wait()
-    with StateStore(config.data_dir / "cfa.sqlite") as store:
-        assert store.incident("i-past")
+    with EngineDatabase(config.data_dir / "cfa.sqlite") as database:
+        assert database.incident("i-past")
 
 
 async def test_a_polled_query_runs_again_only_after_a_write_or_with_other_arguments(tmp_path):
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        assert await store.poll(store.incidents, 0.0) is await store.poll(store.incidents, 0.0)
-        await store.run(store.apply, pages("new"), 2.0)
-        assert len(await store.poll(store.incidents, 0.0)) == 1
-        assert await store.poll(store.incidents, 0.0, 0.0) == []
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        assert await database.poll(database.incidents, 0.0) is await database.poll(database.incidents, 0.0)
+        await database.run(database.apply, pages("new"), 2.0)
+        assert len(await database.poll(database.incidents, 0.0)) == 1
+        assert await database.poll(database.incidents, 0.0, 0.0) == []
 
 
 async def test_polling_alone_returns_to_a_disk_that_has_room_again(tmp_path):
-    with StateStore(tmp_path / "cfa.sqlite") as store:
-        assert await store.poll(store.pending_counts) == {}
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        assert await database.poll(database.pending_counts) == {}
         with full_disk():
-            await store.run(store.apply, pages("new"), 2.0)
-            during = await store.poll(store.pending_counts)
-        assert during == await store.poll(store.pending_counts) == {"hook": 1}
-        assert not store.is_in_memory
+            await database.run(database.apply, pages("new"), 2.0)
+            during = await database.poll(database.pending_counts)
+        assert during == await database.poll(database.pending_counts) == {"hook": 1}
+        assert not database.is_in_memory

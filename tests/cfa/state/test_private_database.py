@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines_core.io.private_files import IN_MEMORY
 
 
@@ -22,19 +22,19 @@ def modes(folder):
 
 
 def test_new_and_existing_files_are_private(path):
-    with StateStore(path) as first:
+    with EngineDatabase(path) as first:
         key = first.signing_key()
         assert modes(path.parent) == [0o600] * 3
         for file in path.parent.iterdir():
             file.chmod(0o644)
-        with StateStore(path) as second:
+        with EngineDatabase(path) as second:
             assert second.signing_key() == key
             assert modes(path.parent) == [0o600] * 3
 
 
 def test_a_damaged_file_and_its_replacement_are_private(path):
     path.write_bytes(b"damaged" * 1000)
-    with StateStore(path):
+    with EngineDatabase(path):
         assert any(path.parent.glob("*.damaged-*"))
         assert set(modes(path.parent)) == {0o600}
 
@@ -45,13 +45,13 @@ def test_a_volume_with_fixed_modes_is_a_warning(path, monkeypatch, caplog):
 
     path.touch()
     monkeypatch.setattr(Path, "chmod", refuse)
-    with StateStore(path) as store:
-        assert not store.is_in_memory
+    with EngineDatabase(path) as database:
+        assert not database.is_in_memory
     assert "to other accounts" in caplog.text
 
 
 def test_a_database_in_memory_leaves_no_file_in_the_working_folder(tmp_path, monkeypatch):
     """A simulated drill uses one."""
     monkeypatch.chdir(tmp_path)
-    with StateStore(IN_MEMORY):
+    with EngineDatabase(IN_MEMORY):
         assert list(tmp_path.iterdir()) == []

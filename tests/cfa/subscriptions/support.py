@@ -11,7 +11,7 @@ import msgspec
 from cfa import process
 from cfa.config import CfaConfig, Destination
 from cfa.config.destinations import SmtpConfig
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.subscriptions.subscription import Subscription
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 from tests.cfa.mail_server import Mailbox, mail_server
@@ -63,9 +63,9 @@ def subscriber(name, *, page="acme", at=1.0):
 def store_subscribers(folder, count, page="acme"):
     """Store confirmed subscribers, and return their addresses."""
     subscribers = [subscriber(f"{page}-{number}", page=page) for number in range(count)]
-    with StateStore(folder / "cfa.sqlite") as store:
+    with EngineDatabase(folder / "cfa.sqlite") as database:
         for each in subscribers:
-            store.save_subscriber(each.token, page, each.confirmed_at, msgspec.json.encode(each))
+            database.save_subscriber(each.token, page, each.confirmed_at, msgspec.json.encode(each))
     return [each.address for each in subscribers]
 
 

@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.subscriptions import sender
 from cfa.subscriptions.book import MAX_CONFIRMATIONS_PER_HOUR, SubscriptionBook
 from cfa.subscriptions.connection import MailConnection
@@ -23,15 +23,15 @@ NEW = "new@customer.example"
 class Rig:
     """A sender with two subscribers, which the test drives."""
 
-    def __init__(self, config, store, mailbox):
-        self.config, self.store, self.mailbox = config, store, mailbox
+    def __init__(self, config, database, mailbox):
+        self.config, self.database, self.mailbox = config, database, mailbox
         self.now = EPOCH
         self.lease_seconds = 10
         self.is_current = True
 
     async def start(self):
         """Start from what is stored."""
-        self.book = SubscriptionBook(self.store, self.config.status_pages)
+        self.book = SubscriptionBook(self.database, self.config.status_pages)
         await self.book.load()
         self.acme = self.book.lists["acme"]
         self.sender = sender.Sender(
@@ -66,9 +66,9 @@ async def rig(tmp_path, monkeypatch):
     monkeypatch.setattr(sender, "PAUSE_SECONDS", 0)
     store_subscribers(tmp_path, 2)
     mailbox = Mailbox()
-    with StateStore(tmp_path / "cfa.sqlite") as store:
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         async with installation(tmp_path, mailbox) as config:
-            rig = Rig(config, store, mailbox)
+            rig = Rig(config, database, mailbox)
             await rig.start()
             yield rig
 
@@ -131,12 +131,12 @@ async def test_leaving_drops_queued_mails_and_the_address(rig):
     await rig.book.cancel(rig.book.by_token["acme-0"])
     await rig.send()
     assert rig.mailbox.reached == [[BOB]]
-    assert ANN not in str(rig.store.subscribers())
+    assert ANN not in str(rig.database.subscribers())
 
 
 async def test_a_restore_keeps_the_subscribers_but_not_the_queue(rig):
     await rig.publish("one")
-    rig.store.mark_restored(rig.now + 60)
+    rig.database.mark_restored(rig.now + 60)
     await rig.start()
     await rig.send(after=120)
     await rig.publish("one", "two")
@@ -165,4 +165,4 @@ async def test_the_hourly_limit_survives_a_restart_and_unconfirmed_addresses_are
     assert not rig.book.takes_requests(rig.now + 3599)
     assert rig.book.takes_requests(rig.now + 3600)
     await rig.book.forget_expired(rig.now + 3 * DAY_SECONDS)
-    assert len(rig.store.subscribers()) == 2
+    assert len(rig.database.subscribers()) == 2

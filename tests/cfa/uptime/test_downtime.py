@@ -10,7 +10,7 @@ from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
 from cfa.services.open_incidents import is_note
 from cfa.services.reading import read_record
-from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ended_stretches import MAX_STRETCHES
@@ -165,9 +165,9 @@ def test_a_renamed_service_keeps_its_past(outage):
 def test_the_engines_file_has_ended_and_open_outages(outage, tmp_path):
     outage.run(20, down("shop"))
     evaluator, path = outage.evaluator, tmp_path / "cfa.sqlite"
-    with StateStore(path) as store:
+    with EngineDatabase(path) as database:
         snapshot = Snapshot(1, evaluator.at, evaluator.snapshot(), b"[]")
-        store.apply(Commit(snapshot=snapshot, outages=evaluator.recorder.take_unsaved()), evaluator.at)
+        database.apply(Commit(snapshot=snapshot, outages=evaluator.recorder.take_unsaved()), evaluator.at)
     assert figures(outage, record=read_record(path, "local", 0.0, evaluator.at)) == figures(outage)
     assert figures(outage).downtime_seconds == 80
 

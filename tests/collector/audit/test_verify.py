@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path
@@ -45,7 +45,7 @@ def folder(whole: Path, tmp_path: Path) -> Path:
 
 
 def audit_of(folder: Path) -> Audit:
-    return verify([(folder, open_store(str(folder / "history")))])
+    return verify([(folder, open_storage(str(folder / "history")))])
 
 
 def change(folder: Path, *statements: str, values: tuple[object, ...] = ()) -> None:
@@ -114,7 +114,7 @@ def test_a_damaged_changed_or_missing_manifest_is_named(folder: Path, pattern: s
     path.unlink()
     assert any(one.kind == "manifest_missing" and one.place == name for one in audit_of(folder).findings)
     if "00-" in pattern and "-1" in pattern:
-        alone = verify([], [open_store(str(folder / "history"))])
+        alone = verify([], [open_storage(str(folder / "history"))])
         assert any(one.kind == "manifest_missing" for one in alone.findings)
 
 

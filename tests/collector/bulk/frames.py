@@ -9,7 +9,7 @@ import pyarrow.parquet as pq
 
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sealed import COLUMN_OF
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from fivenines_core.wire.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
 from fivenines_core.wire.interval import interval_of
 
@@ -57,21 +57,21 @@ def expected(host: str, at: int, places: Mapping[str, Mapping[int, int]], *, shi
     return +total
 
 
-def open_store(folder: Path) -> CounterStore:
-    return CounterStore(folder, AdmissionLimits(late_seconds=86400 * 7))
+def open_storage(folder: Path) -> CounterStorage:
+    return CounterStorage(folder, AdmissionLimits(late_seconds=86400 * 7))
 
 
-def totals(store: CounterStore) -> Totals:
+def totals(storage: CounterStorage) -> Totals:
     """All that the store holds: what is sealed, read by Arrow alone from the files' own names, and what is open."""
     total: Totals = Counter()
-    for one in store.sealed.newest.values():
+    for one in storage.sealed.newest.values():
         for row in pq.read_table(one.path).to_pylist():
             for place in PLACES:
                 key = (row["host"], row["table"], row["operation"], row["start"], place)
                 total[key] += row.get(COLUMN_OF[place], 0)
-    for start, tally in store.admission.open_intervals.items():
+    for start, tally in storage.admission.open_intervals.items():
         for place, column in tally.columns.items():
             for number in np.flatnonzero(column).tolist():
-                series = store.admission.dictionary.series(number)
+                series = storage.admission.dictionary.series(number)
                 total[series.host, series.table, str(series.operation), start, place] += int(column[number])
     return +total

@@ -7,7 +7,7 @@ import pytest
 
 from collector.audit.report import Audit
 from collector.bulk.audit import audit_counters
-from tests.collector.bulk.frames import NOW, counts, names, open_store
+from tests.collector.bulk.frames import NOW, counts, names, open_storage
 
 HOST = "az1-a"
 
@@ -15,17 +15,17 @@ HOST = "az1-a"
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     """A store with a sealed interval of two versions, a checkpoint, and a log that goes on behind it."""
-    store = open_store(tmp_path)
-    store.apply([names(HOST, range(4))], at=NOW)
+    storage = open_storage(tmp_path)
+    storage.apply([names(HOST, range(4))], at=NOW)
     for version in (1, 2):
-        store.apply([counts(HOST, version, NOW, {"success": {0: 5, 3: 1}})], at=NOW)
-        start = next(iter(store.admission.open_intervals))
-        store.finish_sealing(store.seal(start, *store.begin_sealing(start)))
-    kept = store.begin_checkpoint(forget_before=0)
-    store.write_checkpoint(kept)
-    store.finish_checkpoint(kept, feed_bytes=10**9)
-    store.apply([counts(HOST, 3, NOW + 300, {"timeout": {1: 2}})], at=NOW)
-    store.close()
+        storage.apply([counts(HOST, version, NOW, {"success": {0: 5, 3: 1}})], at=NOW)
+        start = next(iter(storage.admission.open_intervals))
+        storage.finish_sealing(storage.seal(start, *storage.begin_sealing(start)))
+    kept = storage.begin_checkpoint(forget_before=0)
+    storage.write_checkpoint(kept)
+    storage.finish_checkpoint(kept, feed_bytes=10**9)
+    storage.apply([counts(HOST, 3, NOW + 300, {"timeout": {1: 2}})], at=NOW)
+    storage.close()
     return tmp_path
 
 

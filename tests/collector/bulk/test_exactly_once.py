@@ -17,7 +17,7 @@ from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ledger.file import LedgerError
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
-from tests.collector.bulk.frames import NOW, Totals, counts, expected, names, open_store, totals
+from tests.collector.bulk.frames import NOW, Totals, counts, expected, names, open_storage, totals
 
 HOSTS = ("az1-a", "az2-b", "az3-c")
 SERIES = 12
@@ -45,17 +45,17 @@ class World:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.store = open_store(folder)
+        self.storage = open_storage(folder)
         self.total: Totals = Counter()
         self.sent: list[bytes] = []
         self.sequence = dict.fromkeys(HOSTS, 0)
 
     def send(self, body: bytes) -> Any:
         """One frame, as a group of its own; registered first when the store says so."""
-        (answer,) = self.store.apply([body], at=NOW)
+        (answer,) = self.storage.apply([body], at=NOW)
         if isinstance(answer, BulkRejectedError) and answer.reason is BulkRejectionReason.UNKNOWN_SERIES:
-            self.store.apply([names(host, range(SERIES)) for host in HOSTS], at=NOW)
-            (answer,) = self.store.apply([body], at=NOW)
+            self.storage.apply([names(host, range(SERIES)) for host in HOSTS], at=NOW)
+            (answer,) = self.storage.apply([body], at=NOW)
         return answer
 
     def batch(self, host: str, intervals_ago: int, places: dict[str, dict[int, int]]) -> None:
@@ -74,40 +74,40 @@ class World:
 
     def restart(self) -> None:
         """Closed and opened."""
-        self.store.close()
-        self.store = open_store(self.folder)
+        self.storage.close()
+        self.storage = open_storage(self.folder)
 
     def torn(self) -> None:
         """Power off in the middle of a write."""
-        self.store.close()
-        path = self.store.log.segments[-1].path if self.store.log.segments else None
+        self.storage.close()
+        path = self.storage.log.segments[-1].path if self.storage.log.segments else None
         if path is not None:
             with path.open("ab") as file:
                 file.write(b"5NL1" + os.urandom(50))
-        self.store = open_store(self.folder)
+        self.storage = open_storage(self.folder)
 
     def seal(self, *, die: bool = False) -> None:
         """All open intervals; or one, and dead before it is noted."""
-        for start in list(self.store.admission.open_intervals):
-            one = self.store.seal(start, *self.store.begin_sealing(start))
+        for start in list(self.storage.admission.open_intervals):
+            one = self.storage.seal(start, *self.storage.begin_sealing(start))
             if die:
                 return self.restart()
-            self.store.finish_sealing(one)
+            self.storage.finish_sealing(one)
         return None
 
     def take_out(self) -> None:
         """Dead after the counts were taken out, before they were written."""
-        for start in list(self.store.admission.open_intervals):
-            self.store.begin_sealing(start)
+        for start in list(self.storage.admission.open_intervals):
+            self.storage.begin_sealing(start)
         self.restart()
 
     def keep(self, *, die: bool = False) -> None:
         """A checkpoint; or dead right after it was written."""
-        kept = self.store.begin_checkpoint(forget_before=0)
-        self.store.write_checkpoint(kept)
+        kept = self.storage.begin_checkpoint(forget_before=0)
+        self.storage.write_checkpoint(kept)
         if die:
             return self.restart()
-        return self.store.finish_checkpoint(kept, feed_bytes=0)
+        return self.storage.finish_checkpoint(kept, feed_bytes=0)
 
     def disk_full(self) -> None:
         """Fail the fsync after a complete write. Nothing counts, and the same batch is accepted afterwards."""
@@ -117,8 +117,8 @@ class World:
         self.send(names(HOSTS[0], range(SERIES)))
         full = patch("collector.bulk.log.sync_data", side_effect=OSError(28, "disk full"))
         with full, pytest.raises(OSError, match="full"):
-            self.store.apply([body], at=NOW)
-        self.store.recover()
+            self.storage.apply([body], at=NOW)
+        self.storage.recover()
         assert isinstance(self.send(body), AcceptedFrame)
         self.total += expected(HOSTS[0], NOW, places)
 
@@ -150,12 +150,12 @@ def test_the_totals_are_those_of_a_plain_dictionary(story: list[tuple[Any, ...]]
         world = World(Path(folder))
         for action in story:
             world.do(action)
-            assert totals(world.store) == world.total
+            assert totals(world.storage) == world.total
         world.restart()
-        assert totals(world.store) == world.total
+        assert totals(world.storage) == world.total
         world.seal()
-        assert totals(world.store) == world.total
-        world.store.close()
+        assert totals(world.storage) == world.total
+        world.storage.close()
 
 
 @pytest.mark.slow
@@ -176,82 +176,82 @@ def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], rng
             (one, [[body] for body in bodies]),
             (other, [doubled[n : n + 3] for n in range(0, len(doubled), 3)]),
         ):
-            store = open_store(Path(folder))
-            store.apply([names(host, range(SERIES)) for host in HOSTS], at=NOW)
+            storage = open_storage(Path(folder))
+            storage.apply([names(host, range(SERIES)) for host in HOSTS], at=NOW)
             for group in groups:
-                store.apply(group, at=NOW)
-            found.append(totals(store))
-            store.close()
+                storage.apply(group, at=NOW)
+            found.append(totals(storage))
+            storage.close()
         assert found[0] == found[1]
 
 
 def test_series_numbers_are_local_to_each_sender(tmp_path: Path) -> None:
     """The same number may mean different series for two senders, or for two runs of one."""
-    store = open_store(tmp_path)
-    store.apply([names("az1-a", range(4)), names("az1-a", range(4), boot="b2", shift=1)], at=NOW)
-    store.apply(
+    storage = open_storage(tmp_path)
+    storage.apply([names("az1-a", range(4)), names("az1-a", range(4), boot="b2", shift=1)], at=NOW)
+    storage.apply(
         [counts("az1-a", 1, NOW, {"success": {0: 5}}), counts("az1-a", 1, NOW, {"success": {0: 7}}, boot="b2")], at=NOW
     )
-    assert totals(store) == expected("az1-a", NOW, {"success": {0: 5}}) + expected(
+    assert totals(storage) == expected("az1-a", NOW, {"success": {0: 5}}) + expected(
         "az1-a", NOW, {"success": {0: 7}}, shift=1
     )
-    store.close()
+    storage.close()
 
 
 def test_two_numbers_of_one_series_add_up(tmp_path: Path) -> None:
     """A sender that gives one series two numbers loses nothing."""
-    store = open_store(tmp_path)
+    storage = open_storage(tmp_path)
     twice = names("az1-a", [0, 1], shift=0), names("az1-a", [2, 3], shift=-2)
-    assert [type(a) for a in store.apply(twice, at=NOW)] == [RegisteredFrame, RegisteredFrame]
-    store.apply([counts("az1-a", 1, NOW, {"success": {0: 5, 2: 7}})], at=NOW)
-    assert totals(store) == expected("az1-a", NOW, {"success": {0: 12}})
-    store.close()
+    assert [type(a) for a in storage.apply(twice, at=NOW)] == [RegisteredFrame, RegisteredFrame]
+    storage.apply([counts("az1-a", 1, NOW, {"success": {0: 5, 2: 7}})], at=NOW)
+    assert totals(storage) == expected("az1-a", NOW, {"success": {0: 12}})
+    storage.close()
 
 
 def test_damage_is_reported_and_a_torn_tail_is_cut(tmp_path: Path) -> None:
     """A flipped byte in a record that was durable stops the start with the file's name; the same in the last group does not."""
-    store = open_store(tmp_path)
-    store.apply([names("az1-a", range(4))], at=NOW)
-    store.apply([counts("az1-a", 1, NOW, {"success": {0: 5}})], at=NOW)
-    before = totals(store)
-    size = store.log.size
-    store.apply([counts("az1-a", 2, NOW, {"success": {0: 9}})], at=NOW)
-    store.close()
-    path = store.log.segments[-1].path
+    storage = open_storage(tmp_path)
+    storage.apply([names("az1-a", range(4))], at=NOW)
+    storage.apply([counts("az1-a", 1, NOW, {"success": {0: 5}})], at=NOW)
+    before = totals(storage)
+    size = storage.log.size
+    storage.apply([counts("az1-a", 2, NOW, {"success": {0: 9}})], at=NOW)
+    storage.close()
+    path = storage.log.segments[-1].path
     whole = path.read_bytes()
     path.write_bytes(whole[:size] + bytes([whole[size]]) + b"\xff" + whole[size + 2 :])
-    store = open_store(tmp_path)
-    assert totals(store) == before
-    store.close()
+    storage = open_storage(tmp_path)
+    assert totals(storage) == before
+    storage.close()
     path.write_bytes(whole[: size - 20] + b"\xff" + whole[size - 19 :])
     with pytest.raises(LedgerError, match=path.name):
-        open_store(tmp_path)
+        open_storage(tmp_path)
 
 
 @pytest.mark.parametrize("cut", range(1, 400, 23))
 def test_a_log_cut_anywhere_holds_whole_batches_only(tmp_path: Path, cut: int) -> None:
     """However much of the end is missing: each batch is there as a whole or not at all, oldest first."""
-    store = open_store(tmp_path)
-    store.apply([names("az1-a", range(4))], at=NOW)
-    ends, wanted = [store.log.size], [totals(store)]
+    storage = open_storage(tmp_path)
+    storage.apply([names("az1-a", range(4))], at=NOW)
+    ends, wanted = [storage.log.size], [totals(storage)]
     for n in range(1, 4):
-        store.apply([counts("az1-a", n, NOW, {"success": {0: n, 1: 1}})], at=NOW)
-        ends.append(store.log.size)
-        wanted.append(totals(store))
-    store.close()
-    path = store.log.segments[-1].path
+        storage.apply([counts("az1-a", n, NOW, {"success": {0: n, 1: 1}})], at=NOW)
+        ends.append(storage.log.size)
+        wanted.append(totals(storage))
+    storage.close()
+    path = storage.log.segments[-1].path
     left = max(ends[-1] - cut, ends[0])
     os.truncate(path, left)
-    store = open_store(tmp_path)
-    assert totals(store) == wanted[sum(end <= left for end in ends) - 1]
-    store.close()
+    storage = open_storage(tmp_path)
+    assert totals(storage) == wanted[sum(end <= left for end in ends) - 1]
+    storage.close()
 
 
 def test_a_sealed_interval_answers_like_an_open_one(tmp_path: Path) -> None:
     """The same rows before and after sealing, version 0 and 1; late counts make version 2 and leave version 1's file alone."""
-    store = open_store(tmp_path)
-    store.apply([names("az1-a", range(8))], at=NOW)
-    store.apply(
+    storage = open_storage(tmp_path)
+    storage.apply([names("az1-a", range(8))], at=NOW)
+    storage.apply(
         [counts("az1-a", 1, NOW, {"success": {2: 5, 3: 1}, "server_fault": {3: 2}, "bucket_0": {2: 5}})], at=NOW
     )
     start = interval_of(NOW)
@@ -259,18 +259,18 @@ def test_a_sealed_interval_answers_like_an_open_one(tmp_path: Path) -> None:
     def rows() -> list[Any]:
         return [
             (row.version, str(row.series.operation), dict(row.counts), sum(row.latency))
-            for row in reading.read_intervals(store, start, start + 1, "orders-1")
+            for row in reading.read_intervals(storage, start, start + 1, "orders-1")
         ]
 
     wanted = [("write", {Outcome.SUCCESS: 5}, 5), ("strong_read", {Outcome.SUCCESS: 1, Outcome.SERVER_FAULT: 2}, 0)]
     assert rows() == [(0, *row) for row in wanted]
-    first = store.seal(start, *store.begin_sealing(start))
-    store.finish_sealing(first)
+    first = storage.seal(start, *storage.begin_sealing(start))
+    storage.finish_sealing(first)
     before = first.path.read_bytes()
     assert rows() == [(1, *row) for row in wanted]
-    store.apply([counts("az1-a", 2, NOW, {"success": {2: 1}})], at=NOW)
+    storage.apply([counts("az1-a", 2, NOW, {"success": {2: 1}})], at=NOW)
     assert rows() == [(1, *row) for row in wanted]
-    store.finish_sealing(store.seal(start, *store.begin_sealing(start)))
+    storage.finish_sealing(storage.seal(start, *storage.begin_sealing(start)))
     assert rows()[0] == (2, "write", {Outcome.SUCCESS: 6}, 5)
     assert first.path.read_bytes() == before
-    store.close()
+    storage.close()

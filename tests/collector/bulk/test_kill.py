@@ -14,7 +14,7 @@ import pytest
 from collector.config import CollectorConfig
 from fivenines_core.wire.column_batch import decode_counter_feed
 from fivenines_core.wire.interval import interval_of
-from tests.collector.bulk.frames import counts, expected, names, open_store, totals
+from tests.collector.bulk.frames import counts, expected, names, open_storage, totals
 from tests.collector.child_process import process
 from tests.collector.samples import Client
 
@@ -90,11 +90,11 @@ async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
         # A batch on its way at a death may be there once, unacknowledged.
         assert 0 <= len(seen[sender.host]) - sender.acknowledged <= 1
         wanted.update(sum((sender.wanted[n] for n in seen[sender.host]), Counter()))
-    store = open_store(config.data_dir / "counters")
-    assert len(store.sealed.newest) >= 1
-    assert totals(store) == wanted
-    store.close()
-    assert interval_of(began) - 600 in store.sealed.newest
+    storage = open_storage(config.data_dir / "counters")
+    assert len(storage.sealed.newest) >= 1
+    assert totals(storage) == wanted
+    storage.close()
+    assert interval_of(began) - 600 in storage.sealed.newest
 
 
 async def in_feed(client: Client) -> dict[str, list[int]]:

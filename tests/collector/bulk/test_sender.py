@@ -16,11 +16,11 @@ from collector.bulk.admission import RegisteredFrame
 from collector.bulk.outgoing import Outgoing
 from collector.bulk.rejections import STATUS, BulkRejectedError
 from collector.bulk.sender import CounterSender
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
 from fivenines_core.wire.observation import OperationClass, Vantage
 from fivenines_core.wire.series import Series
-from tests.collector.bulk.frames import NOW, open_store, totals
+from tests.collector.bulk.frames import NOW, open_storage, totals
 from tests.collector.samples import running
 
 
@@ -30,9 +30,9 @@ def series(n: int) -> Series:
     )  # fmt: skip
 
 
-def answer_of(store: CounterStore, body: bytes) -> tuple[int, dict[str, Any]]:
+def answer_of(storage: CounterStorage, body: bytes) -> tuple[int, dict[str, Any]]:
     """What the collector would answer over HTTP."""
-    (decision,) = store.apply([body], at=NOW)
+    (decision,) = storage.apply([body], at=NOW)
     if isinstance(decision, BulkRejectedError):
         return STATUS.get(decision.reason, 422), {"error": str(decision.reason), **decision.more}
     return 200, {"status": "registered" if isinstance(decision, RegisteredFrame) else "accepted"}
@@ -53,7 +53,7 @@ steps = st.lists(
 def test_each_count_arrives_once_despite_lost_responses_and_collector_restarts(story: list[Any]) -> None:
     wanted: Counter[tuple[str, str]] = Counter()
     with TemporaryDirectory() as folder:
-        store, outgoing = open_store(Path(folder)), Outgoing("lb-7", "az1", "b")
+        storage, outgoing = open_storage(Path(folder)), Outgoing("lb-7", "az1", "b")
         for step in story:
             match step:
                 case ("count", place, n, count):
@@ -62,55 +62,55 @@ def test_each_count_arrives_once_despite_lost_responses_and_collector_restarts(s
                 case ("cut",):
                     outgoing.cut(NOW, sent_at=NOW)
                 case ("collector forgets",):
-                    sender = store.admission.senders.get("lb-7", "b")
+                    sender = storage.admission.senders.get("lb-7", "b")
                     if sender is not None:
                         sender.ids = sender.ids[:0]
                 case (kind,):
                     body = outgoing.next()
                     if body is not None:
-                        answer = (0, {}) if kind == "no connection" else answer_of(store, body)
+                        answer = (0, {}) if kind == "no connection" else answer_of(storage, body)
                         outgoing.handle_response(*((0, {}) if kind == "answer lost" else answer), at=NOW)
         outgoing.cut(NOW, sent_at=NOW)
         while (body := outgoing.next()) is not None:
-            outgoing.handle_response(*answer_of(store, body), at=NOW)
+            outgoing.handle_response(*answer_of(storage, body), at=NOW)
         got: Counter[tuple[str, str]] = Counter()
-        for (_, table, _, _, place), count in totals(store).items():
+        for (_, table, _, _, place), count in totals(storage).items():
             got[table, place] += count
         assert got == wanted
         assert outgoing.dropped == 0
-        store.close()
+        storage.close()
 
 
 def test_counts_that_no_longer_fit_are_dropped_and_reported(tmp_path: Path) -> None:
     """The oldest batches lose their counts but keep their numbers, so the collector knows what is missing."""
-    store, outgoing = open_store(tmp_path), Outgoing("lb-7", "az1", "b", kept_bytes_max=3000)
+    storage, outgoing = open_storage(tmp_path), Outgoing("lb-7", "az1", "b", kept_bytes_max=3000)
     for second in range(20):
         for n in range(50):
             outgoing.add("success", outgoing.number(series(n)), n + 1)
         outgoing.cut(NOW + second, sent_at=NOW)
     while (body := outgoing.next()) is not None:
-        outgoing.handle_response(*answer_of(store, body), at=NOW)
-    counted = sum(totals(store).values())
-    sender = store.admission.senders.get("lb-7", "b")
+        outgoing.handle_response(*answer_of(storage, body), at=NOW)
+    counted = sum(totals(storage).values())
+    sender = storage.admission.senders.get("lb-7", "b")
     assert sender is not None
     assert 0 < counted < 20 * 1275
     assert counted + sender.dropped == 20 * 1275
     assert (sender.dropped, sender.seen) == (outgoing.dropped, ((1, 20),))
-    store.close()
+    storage.close()
 
 
 def test_a_permanently_rejected_batch_does_not_block_the_rest(tmp_path: Path) -> None:
     """A batch from the future is refused; its number is used up by an empty one that says what is missing."""
-    store, outgoing = open_store(tmp_path), Outgoing("lb-7", "az1", "b")
+    storage, outgoing = open_storage(tmp_path), Outgoing("lb-7", "az1", "b")
     for at in (NOW + 100_000, NOW):
         outgoing.add("success", outgoing.number(series(1)), 5)
         outgoing.cut(at, sent_at=NOW)
     while (body := outgoing.next()) is not None:
-        outgoing.handle_response(*answer_of(store, body), at=NOW)
-    sender = store.admission.senders.get("lb-7", "b")
+        outgoing.handle_response(*answer_of(storage, body), at=NOW)
+    sender = storage.admission.senders.get("lb-7", "b")
     assert sender is not None
-    assert (sum(totals(store).values()), sender.dropped, sender.seen) == (5, 5, ((1, 2),))
-    store.close()
+    assert (sum(totals(storage).values()), sender.dropped, sender.seen) == (5, 5, ((1, 2),))
+    storage.close()
 
 
 async def test_a_sender_waits_for_its_collector(config_of: Callable[..., CollectorConfig]) -> None:

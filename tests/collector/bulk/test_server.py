@@ -237,15 +237,15 @@ async def test_what_could_not_be_sealed_stays_open_and_is_sealed_later(config_of
     await one.submit(names(HOST, range(4)))
     await one.submit(counts(HOST, 1, at, {"success": {0: 5}}))
     with (
-        patch.object(one.store.sealed, "write", side_effect=OSError(28, "no space")),
+        patch.object(one.storage.sealed, "write", side_effect=OSError(28, "no space")),
         pytest.raises(OSError, match="no"),
     ):
         await one.run_round(start + 301)
     await one.submit(counts(HOST, 2, at, {"success": {0: 1}}))
     await one.run_round(start + 310)
-    sealed = one.store.sealed.newest[start]
+    sealed = one.storage.sealed.newest[start]
     assert (sealed.version, sealed.through) == (1, 2)
-    assert totals(one.store) == expected(HOST, at, {"success": {0: 6}})
+    assert totals(one.storage) == expected(HOST, at, {"success": {0: 6}})
     await one.close()
 
 
@@ -261,7 +261,7 @@ async def test_late_counts_of_many_old_intervals_wait_for_room(config_of: Config
         await one.submit(late)
     await one.run_round(at + 10)
     await one.submit(late)
-    assert sum(totals(one.store).values()) == OPEN_INTERVALS_MAX + 1
+    assert sum(totals(one.storage).values()) == OPEN_INTERVALS_MAX + 1
     await one.close()
 
 

@@ -8,7 +8,7 @@ from collector.history.arrow import DimensionCodes
 from collector.history.layout import hour_of
 from collector.history.manifest import Manifest
 from collector.history.reading import History
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.history.writing import ChainPosition, HistoryWriter, SealedTable
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
@@ -53,9 +53,9 @@ class GrowingHistory:
     """A history that grows hour by hour, of one ledger."""
 
     def __init__(self, root: Path | str, ledger: str = "abc123", **options: str) -> None:
-        self.store = open_store(str(root), **options)  # type: ignore[arg-type]
-        self.history = History(self.store)
-        self.writer = HistoryWriter(self.store)
+        self.storage = open_storage(str(root), **options)  # type: ignore[arg-type]
+        self.history = History(self.storage)
+        self.writer = HistoryWriter(self.storage)
         self.ledger = ledger
         self.manifests: list[Manifest] = []
         self.dimensions = DimensionCodes()

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from collector.history import arrow, layout, manifest
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger import columns
 from collector.ledger.arrow_arrays import split_dictionary_column
 from fivenines_core.wire.observation import Outcome, Vantage
@@ -30,7 +30,7 @@ def test_an_interval_comes_back_as_it_was_sealed(tmp_path: Path) -> None:
     written = GrowingHistory(tmp_path)
     rows = rows_of_interval(random.Random(1), share=1)
     written.hour([sealed(DAY + 300, 1, rows)])
-    history = History(open_store(str(tmp_path)))
+    history = History(open_storage(str(tmp_path)))
     history.refresh()
     names, table = history.read_interval("abc123", DAY + 300, 1)
     found = {(names[index], flags): tally for (index, flags), tally in columns.table_to_rows(table).items()}
@@ -44,7 +44,7 @@ def test_readers_take_the_newest_version_or_what_was_known_then(tmp_path: Path) 
     first = written.hours(range(DAY, DAY + 3600, 300), rng)
     late = rows_of_interval(rng, share=1)
     written.hour([sealed(DAY + 600, 2, late)])
-    files = [path for path in written.store.list("intervals") if "zone=az1" in path]
+    files = [path for path in written.storage.list("intervals") if "zone=az1" in path]
     assert [path.rsplit("/", 1)[1] for path in files] == ["00-abc123-1.parquet", "00-abc123-2.parquet"]
     for kind in layout.ROLLUPS:
         then = {start: (1, rows) for start, rows in first.items()}
@@ -140,7 +140,7 @@ def test_the_histories_of_several_collectors_add_up_to_that_of_one(
         whole.hour([sealed(start, 1, columns.table_to_rows(table))])
     for kind in layout.ROLLUPS:
         one = whole.history.totals(kind, DAY, DAY + 7200)
-        many = History(open_store(str(root / "many")))
+        many = History(open_storage(str(root / "many")))
         many.refresh()
         assert sums_of(many.totals(kind, DAY, DAY + 7200)) == sums_of(one)
         by_collector = [many.totals(kind, DAY, DAY + 7200, ledgers=[shard.ledger]) for shard in shards]

@@ -82,7 +82,7 @@ async def test_whole_days_are_answered_without_opening_a_file(world: World, monk
     def refuse(*_: Any) -> None:
         raise AssertionError("a file was opened")
 
-    monkeypatch.setattr(world.history.store, "open", refuse)
+    monkeypatch.setattr(world.history.storage, "open", refuse)
     assert (await world.reader.availability(DAY, DAY + 2 * 86400, where={"table": "orders"}))[0].good > 0
 
 
@@ -94,7 +94,7 @@ async def test_a_start_reads_the_manifests_from_the_index(
     before = await world.reader.availability(DAY, DAY + 86400, where={"table": "orders"})
     history = open_history(world.config, HistoryIndex(world.config.data_dir))
     assert history is not None
-    monkeypatch.setattr(history.store, "list", lambda _folder="": pytest.fail("the folder was looked at"))
+    monkeypatch.setattr(history.storage, "list", lambda _folder="": pytest.fail("the folder was looked at"))
     history.load_from_index()
     reader = LedgerReader(world.config.data_dir, history)
     assert await reader.availability(DAY, DAY + 86400, where={"table": "orders"}) == before
@@ -123,12 +123,12 @@ async def test_a_missing_or_damaged_index_is_rebuilt(world: World, tmp_path: Pat
     (tmp_path / FILE_NAME).write_bytes(b"this is no database, and long enough to be looked at" * 100)
     indexed(world, tmp_path).close()
     whole, lying = Audit(), Audit()
-    audit_index(tmp_path, world.history.store, whole)
+    audit_index(tmp_path, world.history.storage, whole)
     assert (whole.findings, whole.checked["indexed spans"] > 2) == ([], True)
     with sqlite3.connect(tmp_path / FILE_NAME) as database:
         database.execute("DELETE FROM shares WHERE subject LIKE '%orders%' AND start = ?", (DAY,))
     database.close()
-    audit_index(tmp_path, world.history.store, lying)
+    audit_index(tmp_path, world.history.storage, lying)
     assert [one.kind for one in lying.findings] == ["sums_differ"]
 
 

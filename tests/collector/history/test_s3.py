@@ -10,7 +10,7 @@ import pytest
 from collector.audit.report import Audit
 from collector.history.audit import audit_history
 from collector.history.reading import History
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger.file import HistoryUnavailable
 from tests.collector.history.history_samples import DAY, GrowingHistory
 from tests.collector.history.totals import expected, sums_of
@@ -42,7 +42,7 @@ def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     address = f"s3://{bucket}/ledger/history"
     written = GrowingHistory(address, endpoint_url=s3_url)
     known = written.hours(range(DAY, DAY + 7200, 300), random.Random(1))
-    history = History(open_store(address, endpoint_url=s3_url))
+    history = History(open_storage(address, endpoint_url=s3_url))
     history.refresh()
     now = {start: (1, rows) for start, rows in known.items()}
     for kind in ("tables", "cells"):
@@ -51,23 +51,23 @@ def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     assert len(names) == len({number for number, _ in known[DAY]})
     assert table.shape[1] == len(known[DAY])
     audit = Audit()
-    audit_history(history.store, audit)
+    audit_history(history.storage, audit)
     assert (audit.findings, audit.checked["manifests"]) == ([], 2)
-    paths = history.store.list()
+    paths = history.storage.list()
     damaged = next(path for path in paths if path.startswith("intervals/"))
-    history.store.write(damaged, history.store.read(damaged)[:-1])
+    history.storage.write(damaged, history.storage.read(damaged)[:-1])
     missing = next(path for path in paths if path.startswith("hourly/cells"))
-    history.store.delete(missing)
+    history.storage.delete(missing)
     audit = Audit()
-    audit_history(history.store, audit)
+    audit_history(history.storage, audit)
     assert {(one.kind, one.place) for one in audit.findings} == {("damaged_file", damaged), ("file_missing", missing)}
 
 
 @pytest.mark.slow
 def test_a_bucket_that_is_not_there_is_an_error_with_its_name(s3_url: str, bucket: str) -> None:
     """Not an empty history."""
-    store = open_store("s3://no-such-bucket-here/x", endpoint_url=s3_url)
+    storage = open_storage("s3://no-such-bucket-here/x", endpoint_url=s3_url)
     with pytest.raises(HistoryUnavailable, match="no-such-bucket-here"):
-        store.write("manifests/a.json", b"{}")
+        storage.write("manifests/a.json", b"{}")
     with pytest.raises(ValueError, match="s3://BUCKET"):
-        open_store("ftp://somewhere")
+        open_storage("ftp://somewhere")

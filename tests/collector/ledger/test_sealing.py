@@ -17,7 +17,7 @@ from collector.history import bookkeeping, retention
 from collector.history.footers import FooterCache
 from collector.history.reading import History
 from collector.history.retention import open_history
-from collector.history.store import open_store
+from collector.history.storage import open_storage
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import HistoryUnavailable, database_path
 from collector.ledger.housekeeping import delete_expired
@@ -123,12 +123,12 @@ async def test_a_crash_between_writing_a_file_and_recording_it_is_recovered(
     with monkeypatch.context() as patch:
         patch.setattr(retention.HistoryMaintainer, "_record", lambda *_: asyncio.sleep(0))
         await world.keeper.run_round(DAY + 5000)
-    files = world.history.store.list("intervals")
+    files = world.history.storage.list("intervals")
     assert files
     await world.close()
     again = worlds()
     await again.keep(DAY + 30 * 86400)
-    assert again.history.store.list("intervals") == files
+    assert again.history.storage.list("intervals") == files
     assert await again.rows() == before
     assert count(database_path(again.config.data_dir), "SELECT count(*) FROM sealed") == 0
 
@@ -157,9 +157,9 @@ async def test_retention_deletes_the_files_and_keeps_the_manifest(worlds: Callab
     await world.seal(DAY + 100_000)
     await world.keep(DAY + 100_000)
     await world.keep(DAY + 401 * 86400)
-    assert world.history.store.list("intervals") == world.history.store.list("daily") == []
-    assert len([path for path in world.history.store.list("manifests") if path.endswith(".removed.json")]) == 25
-    assert len([path for path in world.history.store.list("manifests") if ".removed" not in path]) == 25
+    assert world.history.storage.list("intervals") == world.history.storage.list("daily") == []
+    assert len([path for path in world.history.storage.list("manifests") if path.endswith(".removed.json")]) == 25
+    assert len([path for path in world.history.storage.list("manifests") if ".removed" not in path]) == 25
     await world.writer.work(partial(delete_expired, config=world.config, at=DAY + 401 * 86400))
     assert await world.rows() == []
     assert count(database_path(world.config.data_dir), "SELECT count(*) FROM exports") == 0
@@ -194,7 +194,7 @@ async def test_several_collectors_give_the_same_history_as_one(tmp_path: Path, s
             for world in (one, *many):
                 await world.seal(at)
                 await world.keep(at + 700)
-        shared = History(open_store(str(tmp_path / "shared")))
+        shared = History(open_storage(str(tmp_path / "shared")))
         shared.refresh()
         assert len(shared.catalog.ledgers()) == 3
         for kind in KINDS:
@@ -240,7 +240,7 @@ async def test_an_unreadable_history_fails_only_the_queries_that_need_it(
     def refuse(_folder: str = "") -> list[str]:
         raise HistoryUnavailable("the bucket does not answer")
 
-    monkeypatch.setattr(history.store, "list", refuse)
+    monkeypatch.setattr(history.storage, "list", refuse)
     reader = LedgerReader(world.config.data_dir, history)
     with pytest.raises(HistoryUnavailable, match="does not answer"):
         await reader.totals("tables", DAY, DAY + 3600)

@@ -158,7 +158,7 @@ def states(folder) -> Iterator[Evaluator]:
     centre = Centre(folder, 60)
     centre.cut()
     centre.ledger.close()
-    centre.store.close()
+    centre.database.close()
     assert any(incident.is_retracted for incident in centre.evaluator.incidents())
     yield centre.evaluator
 

@@ -20,7 +20,7 @@ from cfa import process as engine
 from cfa.engine import snapshots
 from cfa.reports.generating.files import fetch_report
 from cfa.reports.model.period import Period
-from cfa.state.database import Commit, Snapshot, StateStore
+from cfa.state.database import Commit, EngineDatabase, Snapshot
 from collector import process as collector
 from collector.config import CollectorConfig
 from collector.ledger.exclusion import Exclusion
@@ -106,7 +106,7 @@ async def fill_ledger(folder: Path) -> None:
     await world.seal(MIDNIGHT + DAY + 7200)
     await world.keep(NOW)
     await world.ingest(readings(WEEK.start - 1, WEEK.start, WEEK.end - 1, WEEK.end))
-    assert world.history.store.list("daily")
+    assert world.history.storage.list("daily")
     await world.close()
     with contextlib.closing(sqlite3.connect(folder / "ledger.db")) as database, database:
         database.execute("DELETE FROM feed")  # a running engine would add these results to its record
@@ -116,10 +116,10 @@ def fill_incidents(path: Path) -> None:
     story = Story(SERVICES)
     for seconds, services in ((5, ()), (18, ("db", "shop")), (17, ("db",)), (40, ()), (2, ("idle",)), (30, ())):
         story.run(seconds, down(*services))
-    with StateStore(path) as store:
-        store.apply(Commit(incidents=tuple((START, one) for one in story.evaluator.incidents())), START)
+    with EngineDatabase(path) as database:
+        database.apply(Commit(incidents=tuple((START, one) for one in story.evaluator.incidents())), START)
         snapshot = Snapshot(cursor=0, received_at=START, judgement=snapshots.dump(story.evaluator), answered=b"[]")
-        store.apply(Commit(snapshot=snapshot, outages=story.evaluator.recorder.take_unsaved()), START)
+        database.apply(Commit(snapshot=snapshot, outages=story.evaluator.recorder.take_unsaved()), START)
 
 
 @pytest.fixture(scope="module")

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines.cli import app
 from fivenines.config import load
 from fivenines.embedded import secrets
 from fivenines.embedded.resolved import save
 from fivenines.embedded.wiring import resolve_monitoring
-from tests.collector.bulk.frames import NOW, counts, names, open_store
+from tests.collector.bulk.frames import NOW, counts, names, open_storage
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.sealing_world import World, fill
 
@@ -43,10 +43,10 @@ def template(tmp_path_factory):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
     asyncio.run(_build_ledger(state / "collector"))
-    counters = open_store(state / "collector" / "counters")
+    counters = open_storage(state / "collector" / "counters")
     counters.apply([names("az1-a", range(4)), counts("az1-a", 1, NOW, {"success": {0: 5}})], at=NOW)
     counters.close()
-    StateStore(state / "cfa" / "cfa.sqlite").close()
+    EngineDatabase(state / "cfa" / "cfa.sqlite").close()
     secrets.ensure(state)
     config = load(folder / "fivenines.yaml")
     save(state, config, resolve_monitoring(config, state))

@@ -11,7 +11,7 @@ from fivenines.backup import snapshot
 from fivenines.backup.layout import find_layout
 from fivenines.backup.scratch import PREFIX, scratch_folder
 from fivenines.config import Config
-from tests.collector.bulk.frames import NOW, counts, names, open_store
+from tests.collector.bulk.frames import NOW, counts, names, open_storage
 
 
 def layout_of(folder):
@@ -42,21 +42,21 @@ def test_both_databases_are_copied_as_of_one_instant_and_writers_do_not_wait(tmp
 
 
 def test_a_checkpoint_of_the_counters_during_the_copy_loses_nothing(tmp_path, monkeypatch):
-    store = open_store(tmp_path / "state/collector/counters")
-    store.apply([names("az1-a", range(4))], at=NOW)
+    storage = open_storage(tmp_path / "state/collector/counters")
+    storage.apply([names("az1-a", range(4))], at=NOW)
     batches, copy_file = iter((1, 2, 3)), snapshot._copy_file
 
     def checkpoint():
         if number := next(batches, None):
-            store.apply([counts("az1-a", number, NOW, {"success": {0: 5}})], at=NOW)
-            pending = store.begin_checkpoint(forget_before=0)
-            store.write_checkpoint(pending)
-            store.finish_checkpoint(pending, feed_bytes=0)
+            storage.apply([counts("az1-a", number, NOW, {"success": {0: 5}})], at=NOW)
+            pending = storage.begin_checkpoint(forget_before=0)
+            storage.write_checkpoint(pending)
+            storage.finish_checkpoint(pending, feed_bytes=0)
 
     checkpoint()
     monkeypatch.setattr(snapshot, "_copy_file", lambda *paths: (copy_file(*paths), checkpoint()))
     snapshot.copy_state(layout_of(tmp_path / "state"), tmp_path / "copy", lambda _: None)
-    store.close()
+    storage.close()
 
     audit, senders = Audit(), {}
     audit_counters(tmp_path / "copy/collector/counters", audit, senders)

@@ -20,7 +20,7 @@ from cfa.delivery.destinations.refusal import refusal
 from cfa.feeds.collector_client import CollectorClient
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from dashboards.console.incident import silence_scope
 from fivenines.embedded.removed import with_removed
@@ -96,9 +96,9 @@ class EngineProcess(Process):
             monotonic=time.monotonic,
         )
         self._stack = AsyncExitStack()
-        store = self._stack.enter_context(StateStore(self._path))
+        database = self._stack.enter_context(EngineDatabase(self._path))
         rename_stored_services(self._path, self._config.cfa.inventory.renames)
-        self._built = await self._stack.enter_async_context(build(with_removed(self._config), store, ports))
+        self._built = await self._stack.enter_async_context(build(with_removed(self._config), database, ports))
         for name in IDLE_TASKS:
             self._built.jobs.pop(name, None)
         self._spawn(self._built.run())
@@ -135,9 +135,9 @@ class EngineProcess(Process):
     def restore(self, backup: bytes) -> None:
         """Replace the state of the stopped engine, as ``fivenines restore`` does."""
         self._path.write_bytes(backup)
-        with StateStore(self._path) as store:
-            if hasattr(store, "mark_restored"):  # release 7a433890, on which the worlds are calibrated, has none
-                store.mark_restored(time.time())
+        with EngineDatabase(self._path) as database:
+            if hasattr(database, "mark_restored"):  # release 7a433890, on which the worlds are calibrated, has none
+                database.mark_restored(time.time())
 
     async def is_reachable(self) -> bool:
         """Wait for the end of a reload or a pause, as the console does, and return whether the engine runs."""

@@ -13,7 +13,7 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.pacing import MAX_BACKOFF_SECONDS, MAX_BATCH_SIZE, Pacer
 from cfa.incidents.notification import PendingNotification
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from tests.cfa.delivery.destinations.pages import copies, outage
 from tests.cfa.shell_world import EPOCH, eventually, running, serving
 
@@ -113,13 +113,13 @@ async def test_later_messages_reach_the_healthy_receiver_and_the_broken_one_catc
     async def have_all_failed():
         return all(row.notification.only and row.next_at > now[0] for row in await outbox.waiting("chat"))
 
-    with StateStore(tmp_path / "state") as store:
+    with EngineDatabase(tmp_path / "state") as database:
         outbox = Outbox(
-            store, [ntfy.destination], paces={"chat": pacer}, clock=lambda: now[0], monotonic=lambda: now[0]
+            database, [ntfy.destination], paces={"chat": pacer}, clock=lambda: now[0], monotonic=lambda: now[0]
         )
         async with running(outbox.run()):
             for notification in outage()[:3]:
-                await store.run(store._save_notification, replace(notification, destination="chat"), now[0])
+                await database.run(database._save_notification, replace(notification, destination="chat"), now[0])
                 now[0] += group_seconds
                 outbox.wake()
                 await eventually(have_all_failed)

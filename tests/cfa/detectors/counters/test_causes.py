@@ -11,7 +11,7 @@ from cfa.bulk import runner
 from cfa.bulk.source import Entry
 from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
 from cfa.incidents.incident import Incident
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.incident import BlastRadius, IncidentEvidence
 from tests.cfa.bulk.notifications import lines, webhook_messages
 from tests.cfa.bulk.runner_support import TABLES, Collector, crash_after, outcome, run_pipeline, story
@@ -58,8 +58,8 @@ class Canaries(Collector):
         """Commit the incidents that are due, then return one entry."""
         due = tuple((BEGIN + 5.0 * number, incident) for number, incident in self.script if number <= after)
         if due:
-            with StateStore(self.folder / "cfa.sqlite") as store:
-                store.apply(Commit(cursor=0, received_at=0.0, incidents=due), 0.0)
+            with EngineDatabase(self.folder / "cfa.sqlite") as database:
+                database.apply(Commit(cursor=0, received_at=0.0, incidents=due), 0.0)
         return (await super().read(after, wait_seconds))[:1]
 
 

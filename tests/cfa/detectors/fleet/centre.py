@@ -7,7 +7,7 @@ import pytest
 
 from cfa.api.public.impact import impact_of
 from cfa.reports.generating.stored_incidents import read_incidents
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.book import UptimeBook
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
@@ -26,7 +26,7 @@ class Centre(FleetStory):
 
     def __init__(self, folder, every) -> None:
         super().__init__({name: {"every": f"{every}s"} for name in ("shop", "blog")}, locations=("local", *ZONES))
-        self.folder, self.ledger, self.store = folder, Ledger(folder), StateStore(folder / "state.db")
+        self.folder, self.ledger, self.database = folder, Ledger(folder), EngineDatabase(folder / "state.db")
         self.unreachable, self.reachable, self._sequence = (), (), 0
         self.query("PRAGMA synchronous = OFF")
         for number, host in enumerate(self.hosts.values()):
@@ -61,7 +61,7 @@ class Centre(FleetStory):
             self._plan(events)
             if events:
                 incidents = tuple((event.at, event.incident) for event in events)
-                self.store.apply(Commit(incidents=incidents, notifications=tuple(self.sent[before:])), at)
+                self.database.apply(Commit(incidents=incidents, notifications=tuple(self.sent[before:])), at)
 
     def query(self, sql, *values):
         """Return rows of the ledger."""
@@ -116,7 +116,7 @@ class Centre(FleetStory):
 
     def waiting(self):
         """Return the kind and closing reason of each message about services that a cut-off destination is yet to get."""
-        pending = [each.notification for each in self.store.waiting("log")]
+        pending = [each.notification for each in self.database.waiting("log")]
         return [
             (each.notify, each.incident.closed_reason) for each in pending if each.incident.category != "monitoring"
         ]

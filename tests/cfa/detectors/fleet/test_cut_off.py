@@ -16,7 +16,7 @@ def centre(tmp_path, every):
     story = Centre(tmp_path, every)
     yield story
     story.ledger.close()
-    story.store.close()
+    story.database.close()
 
 
 def shop_down(since, until):
@@ -133,5 +133,5 @@ def test_restarts_and_sealing_neither_prevent_nor_repeat_the_correction(centre, 
 @pytest.mark.parametrize("every", [60])
 def test_a_page_that_was_being_sent_stays_withdrawn_when_the_attempt_fails(centre, every):
     centre.cut()
-    centre.store.mark_failed(1, error="timed out", next_at=0.0, now=START + centre.second)
+    centre.database.mark_failed(1, error="timed out", next_at=0.0, now=START + centre.second)
     assert centre.waiting() == [("resolve", CENTRE_CUT_OFF)]

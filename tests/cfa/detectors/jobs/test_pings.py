@@ -21,7 +21,7 @@ from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from dashboards.console import app as console_app
 from dashboards.console import pings as console_pings
 from dashboards.console.engine_client import AlarmEngineClient, Unavailable
@@ -75,9 +75,9 @@ class Site:
             return IdleFeed()
 
         cfa = self.config.cfa.model_copy(update={"data_dir": self.folder / data})
-        with StateStore(cfa.data_dir / "cfa.sqlite") as self.store:
+        with EngineDatabase(cfa.data_dir / "cfa.sqlite") as self.database:
             ports = process.Ports(collectors=feed, clock=lambda: self.now)
-            async with process.build(cfa, self.store, ports) as built, listening(built.app, cfa.host, cfa.port):
+            async with process.build(cfa, self.database, ports) as built, listening(built.app, cfa.host, cfa.port):
                 self.loop = built.engine
                 async with running(built.engine.run()):
                     await eventually(lambda: built.engine.is_receiving)
@@ -102,7 +102,7 @@ class Site:
 
     async def pages(self):
         """Return the kinds of the planned notifications."""
-        return [page["event"] for page in reversed(await self.store.run(self.store.pages, 0.0))]
+        return [page["event"] for page in reversed(await self.database.run(self.database.pages, 0.0))]
 
     def job(self):
         """Return the job's status."""
@@ -258,7 +258,7 @@ async def test_a_ping_that_cannot_be_stored_is_not_confirmed(site, monkeypatch):
     monkeypatch.setattr("cfa.api.pings.STORE_SECONDS", 0.05)
     monkeypatch.setattr(console_pings, "HOLD_SECONDS", 0.2)
     async with site.engine():
-        monkeypatch.setattr(site.store, "apply", full_disk)
+        monkeypatch.setattr(site.database, "apply", full_disk)
         assert (await site.ping())[0] == 503
     assert (await site.ping())[0] == 503
 

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from cfa.engine.evaluator import Evaluator
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.ping import MAX_RUNS
 from tests.cfa.detectors.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, after_first_run
 
@@ -183,9 +183,9 @@ def test_the_open_run_of_a_release_is_kept(source, tmp_path):
         snapshot["jobs"]["jobs"]["backup"] = msgspec.json.decode(RELEASED_STATE)
         story.evaluator = Evaluator.restore(story.config.cfa, msgspec.msgpack.encode(snapshot | {"version": 12}))
     else:
-        with StateStore(tmp_path / "cfa.sqlite") as store:
-            store.apply(Commit(jobs={"backup": msgspec.Raw(RELEASED_STATE)}), story.now)
-            story.evaluator.jobs.load_newer(store.job_states(["backup"]))
+        with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+            database.apply(Commit(jobs={"backup": msgspec.Raw(RELEASED_STATE)}), story.now)
+            story.evaluator.jobs.load_newer(database.job_states(["backup"]))
     run(story, SECOND)
     story.wait(2 * HOUR)
     assert (story.pages(), "copying orders" in story.text(story.sent[0])) == ([12], True)

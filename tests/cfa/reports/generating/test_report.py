@@ -22,7 +22,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, Report, ReportedIncident
 from cfa.reports.rendering.wording import availability, duration
 from cfa.services.ledgers import CombinedLedgers
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
@@ -279,8 +279,10 @@ async def test_a_report_is_fetched_from_the_engine_and_written_to_files(tmp_path
     )
     past = [incident(str(n), WEEK.start + n, state="closed", closed_at=WEEK.start + n + 9.0) for n in range(1_001)]
     (tmp_path / "cfa").mkdir()
-    with StateStore(tmp_path / "cfa" / "cfa.sqlite") as store:
-        store.apply(Commit(cursor=0, received_at=0.0, incidents=tuple((WEEK.start, one) for one in past)), WEEK.start)
+    with EngineDatabase(tmp_path / "cfa" / "cfa.sqlite") as database:
+        database.apply(
+            Commit(cursor=0, received_at=0.0, incidents=tuple((WEEK.start, one) for one in past)), WEEK.start
+        )
     port = free_port("127.77.7.1")
     async with serving(collector.application()) as url:
         config = CfaConfig(host="127.77.7.1", port=port, collector=url, data_dir=tmp_path / "cfa")

@@ -24,13 +24,13 @@ from cfa.reports.model.period import Period
 from cfa.reports.publishing import receivers, weekly
 from cfa.reports.publishing.edition import list_editions
 from cfa.reports.publishing.weekly import ScheduledReports
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import ReplicaPosition
 from cfa.uptime.book import UptimeRecord
 from collector import process as collecting
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender
-from collector.bulk.store import CounterStore
+from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
 from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
@@ -96,9 +96,9 @@ class Site:
             if now > utc(end):
                 raise SwitchedOff
 
-        with StateStore(config.data_dir / "cfa.sqlite") as store, contextlib.suppress(SwitchedOff):
+        with EngineDatabase(config.data_dir / "cfa.sqlite") as database, contextlib.suppress(SwitchedOff):
             await ScheduledReports(
-                config, store, lambda _: asyncio.sleep(0, UptimeRecord()), lambda: now, lambda: permit
+                config, database, lambda _: asyncio.sleep(0, UptimeRecord()), lambda: now, lambda: permit
             ).run(sleep)
 
     @property
@@ -235,7 +235,10 @@ async def test_only_the_active_engine_sends_and_its_successor_does_not_repeat_it
         with pytest.raises(ReportFailed, match="not the active one"):
             await site.run("10-26T08:00", "10-27T00:00", permit=0)
         await site.run("10-26T09:00", "10-27T00:00")
-        with StateStore(site.folder / "cfa/cfa.sqlite") as one, StateStore(site.folder / "two/cfa.sqlite") as two:
+        with (
+            EngineDatabase(site.folder / "cfa/cfa.sqlite") as one,
+            EngineDatabase(site.folder / "two/cfa.sqlite") as two,
+        ):
             one.track_changes()
             two.track_changes()
             two.apply_changes(one.changes(0, active=True).rows, ReplicaPosition(), full_copy=True)
@@ -322,9 +325,9 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
                 series = make_series(vantage=Vantage.CUSTOMER, host=host, table=table)
                 sender.outgoing.add(outcome, sender.outgoing.number(series), 5)
             await sender.flush()
-    with contextlib.closing(CounterStore(tmp_path / "counters", AdmissionLimits())) as store:
-        store.finish_sealing(store.seal(day.start, *store.begin_sealing(day.start)))
-        store.write_checkpoint(store.begin_checkpoint(forget_before=0))
+    with contextlib.closing(CounterStorage(tmp_path / "counters", AdmissionLimits())) as storage:
+        storage.finish_sealing(storage.seal(day.start, *storage.begin_sealing(day.start)))
+        storage.write_checkpoint(storage.begin_checkpoint(forget_before=0))
     async with started(collecting.run, config, collecting.Ports(clock=lambda: now)) as url:
         report = json.loads(
             await run_in_child(

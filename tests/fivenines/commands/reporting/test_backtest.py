@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.feeds.collector_client import CollectorClient
-from cfa.state.database import Commit, StateStore
+from cfa.state.database import Commit, EngineDatabase
 from collector.config import CollectorConfig
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.file import database_path
@@ -54,8 +54,8 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Path:
     ledger.commit_pending()
     ledger.seal(at=START + 9000, after_seconds=600, reopened=True, limit=100)
     ledger.close()
-    with StateStore(folder / "cfa" / "cfa.sqlite") as store:
-        store.apply(Commit(cursor=1, received_at=START, incidents=tuple((e.at, e.incident) for e in events)), START)
+    with EngineDatabase(folder / "cfa" / "cfa.sqlite") as database:
+        database.apply(Commit(cursor=1, received_at=START, incidents=tuple((e.at, e.incident) for e in events)), START)
     return folder
 
 

@@ -10,7 +10,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.process import Ports, build
-from cfa.state.database import StateStore
+from cfa.state.database import EngineDatabase
 from fivenines.practice.simulated_store.clock_patching import patched_clocks
 from fivenines.practice.simulated_store.loop import STARTS_AT
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
@@ -75,8 +75,8 @@ async def run_engine(folder: Path) -> dict[str, int]:
         clock=time.time,
         monotonic=time.monotonic,
     )
-    with StateStore(folder / "cfa.sqlite") as store:
-        async with build(config, store, ports) as built:
+    with EngineDatabase(folder / "cfa.sqlite") as database:
+        async with build(config, database, ports) as built:
             running = asyncio.create_task(built.run())
             await asyncio.sleep(900)
             running.cancel()

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.detectors.store.scan import Explanation, scope_mask
+from cfa.detectors.table_probes.scan import Explanation, scope_mask
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmState
 from cfa.statistics.attempts import FailedAttempt, Rows
@@ -182,7 +182,7 @@ class ProbeAlert:
     * ``told_at``: when the last event was emitted.
     * ``refreshed_at``: when the incident's details were last recomputed.
     * ``share_paged_for_tables``: how much was failing when it paged in place of tables, if it did.
-    * ``worse_at``: when it became much worse than that (:mod:`cfa.detectors.store.affected_tables`).
+    * ``worse_at``: when it became much worse than that (:mod:`cfa.detectors.table_probes.affected_tables`).
     """
 
     node: int

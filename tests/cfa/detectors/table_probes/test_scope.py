@@ -5,9 +5,9 @@ import random
 import numpy as np
 import pytest
 
-from cfa.detectors.store.scan import ScopeScan
+from cfa.detectors.table_probes.scan import ScopeScan
 from cfa.statistics.cube import AttemptPath, Cube, scope_of
-from tests.cfa.detectors.store.scan_support import attempts, explain
+from tests.cfa.detectors.table_probes.scan_support import attempts, explain
 
 Fails = tuple[str, ...]
 

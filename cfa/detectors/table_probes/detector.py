@@ -1,7 +1,7 @@
 """Open, update and close incidents for failing canary probes (pure).
 
 A *scope* is a part of the system, such as a zone or a router. Before each evaluation, a *scan*
-(:mod:`cfa.detectors.store.scan`) blames the recent failures on a few scopes.
+(:mod:`cfa.detectors.table_probes.scan`) blames the recent failures on a few scopes.
 
 The scan returns one *explanation* for each blamed scope. An explanation's ``node`` is the scope's index, and its *gain*
 scores how well the scope fits the failures.
@@ -36,9 +36,9 @@ from cfa.config.policy import (
     STABLE_TICKET_SECONDS,
     PageThresholds,
 )
-from cfa.detectors.store.affected_tables import TABLES_AFFECTED, explains_any, has_got_worse, recent_share
-from cfa.detectors.store.alert import ProbeAlert, explained_by
-from cfa.detectors.store.candidates import (
+from cfa.detectors.table_probes.affected_tables import TABLES_AFFECTED, explains_any, has_got_worse, recent_share
+from cfa.detectors.table_probes.alert import ProbeAlert, explained_by
+from cfa.detectors.table_probes.candidates import (
     CandidateScope,
     find_folds,
     match_alerts,
@@ -46,10 +46,16 @@ from cfa.detectors.store.candidates import (
     update_candidates,
     widens_a_page,
 )
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.describe import budget_burned_by, details_of, projected_burn_of, recovery_of, strictest_allowed
-from cfa.detectors.store.recovery import clear_reason, quiet_seconds_needed, successes_needed
-from cfa.detectors.store.scan import Explanation, ScopeScan, affected_mask, scope_mask
+from cfa.detectors.table_probes.context import EvaluationContext
+from cfa.detectors.table_probes.describe import (
+    budget_burned_by,
+    details_of,
+    projected_burn_of,
+    recovery_of,
+    strictest_allowed,
+)
+from cfa.detectors.table_probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
+from cfa.detectors.table_probes.scan import Explanation, ScopeScan, affected_mask, scope_mask
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reopen_incident, with_details
 from cfa.statistics.attempts import Rows

@@ -14,10 +14,10 @@ import numpy as np
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
 from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure, describe_outcomes
 from cfa.detectors.diagnosis.server_view import failures_reaching_servers, is_unanswered, side_of
-from cfa.detectors.store.alert import ProbeAlert
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.scan import scope_mask
-from cfa.detectors.store.service_summary import failure_headline, services_of
+from cfa.detectors.table_probes.alert import ProbeAlert
+from cfa.detectors.table_probes.context import EvaluationContext
+from cfa.detectors.table_probes.scan import scope_mask
+from cfa.detectors.table_probes.service_summary import failure_headline, services_of
 from cfa.incidents.incident import once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import Source

@@ -8,7 +8,7 @@ import pytest
 from canary.config import CanaryConfig
 from canary.dynamodb.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
-from cfa.detectors.store.recovery import clear_reason, successes_needed
+from cfa.detectors.table_probes.recovery import clear_reason, successes_needed
 from cfa.statistics.objective import failure_ratio_upper_bound
 from fivenines_core.wire.observation import Connection, OperationClass
 

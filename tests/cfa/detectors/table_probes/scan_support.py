@@ -4,7 +4,7 @@ import random
 
 import numpy as np
 
-from cfa.detectors.store.scan import Explanation, ScopeScan
+from cfa.detectors.table_probes.scan import Explanation, ScopeScan
 from cfa.statistics.cube import AttemptPath, Cube
 from tests.cfa.world import ENDPOINTS, OPERATIONS, ZONES, leader, zone_of
 

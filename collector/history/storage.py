@@ -14,7 +14,7 @@ from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 
-class HistoryStore:
+class HistoryStorage:
     """A folder or bucket. Paths are relative to its root and use ``/``. Methods block and are thread-safe."""
 
     def __init__(self, filesystem: Any, root: str, *, is_local: bool, address: str) -> None:
@@ -73,8 +73,8 @@ class HistoryStore:
         return f"{self._root}/{path}"
 
 
-def open_store(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> HistoryStore:
-    """Open the store at ``s3://BUCKET/PREFIX``, ``file:///PATH`` or a path; raises ValueError for any other address.
+def open_storage(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> HistoryStorage:
+    """Open the storage at ``s3://BUCKET/PREFIX``, ``file:///PATH`` or a path; raises ValueError for any other address.
 
     S3 credentials come from the environment, as with every AWS SDK.
     """
@@ -82,6 +82,6 @@ def open_store(address: str, *, endpoint_url: str | None = None, region: str | N
         if "://" in address and not address.startswith("file://"):
             raise ValueError(f"{address}: write the history's address as s3://BUCKET/PREFIX, file:///PATH or a path")
         root = str(Path(address.removeprefix("file://")).expanduser().absolute())
-        return HistoryStore(fs.LocalFileSystem(), root, is_local=True, address=root)
+        return HistoryStorage(fs.LocalFileSystem(), root, is_local=True, address=root)
     filesystem = connect_to_bucket(address, endpoint_url, region or ("us-east-1" if endpoint_url else None))
-    return HistoryStore(filesystem, address.removeprefix("s3://"), is_local=False, address=address)
+    return HistoryStorage(filesystem, address.removeprefix("s3://"), is_local=False, address=address)

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.store.scan import ScopeScan
+from cfa.detectors.table_probes.scan import ScopeScan
 from cfa.statistics.cube import AttemptPath, Cube, scope_of
 from tests.cfa.localization_cases import BACKGROUND, CELLS, VALUES, WRITE, Setting, cases
 

@@ -12,9 +12,9 @@ import numpy as np
 
 from cfa.config.policy import KINDS, SETTLED_SECONDS, WRONG_ANSWERS_PAGE
 from cfa.detectors.counters.causes import as_cause
-from cfa.detectors.store.alert import ProbeAlert, ProbeShare
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.scan import scope_mask
+from cfa.detectors.table_probes.alert import ProbeAlert, ProbeShare
+from cfa.detectors.table_probes.context import EvaluationContext
+from cfa.detectors.table_probes.scan import scope_mask
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
 from cfa.statistics.attempts import Rows

@@ -5,7 +5,7 @@ import random
 from cfa.incidents.silence import Mute, expand_scope
 from cfa.statistics.cube import scope_of
 from fivenines.practice.drills.scenario import parse
-from tests.cfa.detectors.store.scan_support import attempts, explain
+from tests.cfa.detectors.table_probes.scan_support import attempts, explain
 from tests.cfa.world import START
 
 CUT = """

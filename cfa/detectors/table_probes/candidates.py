@@ -1,7 +1,7 @@
 """Track the scopes that are blamed for failures from one scan to the next, and match them to open alerts (pure).
 
-A *scope* is a part of the system, such as a zone or a router. A *scan* (:mod:`cfa.detectors.store.scan`) blames the
-recent probe failures on a few scopes. It returns one *explanation* for each, whose ``node`` is the scope's index.
+A *scope* is a part of the system, such as a zone or a router. A *scan* (:mod:`cfa.detectors.table_probes.scan`) blames
+the recent probe failures on a few scopes. It returns one *explanation* for each, whose ``node`` is the scope's index.
 
 A single scan can blame the wrong scope by chance. A *candidate* therefore records for how long consecutive scans have
 blamed the same scope.
@@ -18,9 +18,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import FOLD_COVERAGE, FOLD_STABLE_SECONDS, KINDS
-from cfa.detectors.store.alert import ProbeAlert
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.scan import Explanation, affected_mask, scope_mask
+from cfa.detectors.table_probes.alert import ProbeAlert
+from cfa.detectors.table_probes.context import EvaluationContext
+from cfa.detectors.table_probes.scan import Explanation, affected_mask, scope_mask
 from cfa.statistics.attempts import Rows
 from fivenines_core.wire.marks import Timestamp
 

@@ -25,12 +25,12 @@ from cfa.config.policy import (
 )
 from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
 from cfa.detectors.diagnosis.server_view import REMEMBERED_SECONDS, ServersView
-from cfa.detectors.store.affected_tables import may_be_located
-from cfa.detectors.store.alert import ProbeAlert
-from cfa.detectors.store.candidates import CandidateScope
-from cfa.detectors.store.context import EvaluationContext
-from cfa.detectors.store.detector import CanaryDetector
-from cfa.detectors.store.scan import Explanation, ScopeScan, affected_mask
+from cfa.detectors.table_probes.affected_tables import may_be_located
+from cfa.detectors.table_probes.alert import ProbeAlert
+from cfa.detectors.table_probes.candidates import CandidateScope
+from cfa.detectors.table_probes.context import EvaluationContext
+from cfa.detectors.table_probes.detector import CanaryDetector
+from cfa.detectors.table_probes.scan import Explanation, ScopeScan, affected_mask
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.statistics.attempts import Rows

@@ -5,7 +5,7 @@ The canary detector opens incidents when probes fail. Each time it runs, the eva
 
 A *scope* is a part of the system that can be blamed, such as a zone or an endpoint. In the code, ``node`` is a scope's
 index and ``side`` is read or write. The context prepares the *scan*, the search for the scopes that best explain the
-failures (:mod:`cfa.detectors.store.scan`).
+failures (:mod:`cfa.detectors.table_probes.scan`).
 
 A scope's *evidence* measures how unlikely its failures would be if it met its availability objective. The evidence
 builds up over time, so it can also reveal a *slow burn*. That is a failure ratio which exceeds the objective but is too
@@ -22,7 +22,7 @@ from numpy.typing import NDArray
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
 from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
 from cfa.detectors.diagnosis.server_view import ServersView
-from cfa.detectors.store.scan import ScopeScan
+from cfa.detectors.table_probes.scan import ScopeScan
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube
 from fivenines_core.wire.incident import Severity

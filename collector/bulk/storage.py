@@ -37,7 +37,7 @@ class PendingCheckpoint:
     snapshot: Snapshot
 
 
-class CounterStore:
+class CounterStorage:
     """The bulk counters in memory and on disk. Acknowledged counts survive kill -9.
 
     ``admission`` is the in-memory state. ``sealing`` holds the counts of the intervals that are being written to a
