@@ -77,7 +77,7 @@ class Stub:
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class SmallServer:
     """The small server: where it is, its process, and its certificate when it speaks TLS."""
 
     port: int
@@ -96,21 +96,21 @@ class Target:
 
 
 @contextlib.contextmanager
-def target(folder: Path, *, tls: bool) -> Iterator[Target]:
+def target(folder: Path, *, tls: bool) -> Iterator[SmallServer]:
     """The small server for as long as the block lasts."""
     files = certificate(folder) if tls else None
     command = [sys.executable, "-m", "benchmarks.small_server", *map(str, files or ())]
     process = subprocess.Popen(command, stdout=subprocess.PIPE)
     try:
         assert process.stdout is not None
-        yield Target(int(process.stdout.readline()), process.pid, files[0] if files else None)
+        yield SmallServer(int(process.stdout.readline()), process.pid, files[0] if files else None)
     finally:
         process.kill()
         process.wait()
 
 
 def canary_config(
-    folder: Path, at: Target, collector: int, rate: int, connections: tuple[str, ...]
+    folder: Path, at: SmallServer, collector: int, rate: int, connections: tuple[str, ...]
 ) -> dict[str, object]:
     """One host whose cells, each asked once a second, make up ``rate``; every probe is a series of its own (the dear case)."""
     endpoints = rate // 2 // len(connections)
@@ -137,7 +137,7 @@ def canary_config(
 
 @contextlib.asynccontextmanager
 async def canary(
-    folder: Path, at: Target, rate: int, connections: tuple[str, ...], *more: str
+    folder: Path, at: SmallServer, rate: int, connections: tuple[str, ...], *more: str
 ) -> AsyncIterator[tuple[int, Stub]]:
     """A canary process that is at work."""
     stub = Stub()
@@ -152,7 +152,7 @@ async def canary(
     server.close()
 
 
-async def canary_cost(folder: Path, at: Target, rate: int, kind: str) -> float:
+async def canary_cost(folder: Path, at: SmallServer, rate: int, kind: str) -> float:
     """Microseconds per probe."""
     async with canary(folder, at, rate, (kind,)) as (pid, stub):
         await asyncio.sleep(FIRST_ROUND_SECONDS)
@@ -161,7 +161,7 @@ async def canary_cost(folder: Path, at: Target, rate: int, kind: str) -> float:
         return cost
 
 
-async def cost_of(pid: int, at: Target) -> float:
+async def cost_of(pid: int, at: SmallServer) -> float:
     """CPU microseconds of a process per request that the target answers, while it is asked."""
     await asyncio.sleep(WARM_UP_SECONDS)
     began, used = await at.answered(), cpu_seconds((pid,))
@@ -169,7 +169,7 @@ async def cost_of(pid: int, at: Target) -> float:
     return (cpu_seconds((pid,)) - used) / (await at.answered() - began) * 1e6
 
 
-async def blackbox_cost(folder: Path, at: Target, rate: int, _kind: str) -> float:
+async def blackbox_cost(folder: Path, at: SmallServer, rate: int, _kind: str) -> float:
     """Microseconds per probe; what Prometheus needs to ask for it is left out."""
     assert BLACKBOX
     port = free_port()
@@ -197,7 +197,7 @@ async def listening(port: int) -> None:
             await asyncio.sleep(0.1)
 
 
-async def drive(port: int, at: Target, rate: int) -> None:
+async def drive(port: int, at: SmallServer, rate: int) -> None:
     """Ask blackbox ``rate`` times a second, whether or not earlier answers have come."""
     scheme = "http" if at.authority is None else "https"
     url = f"/probe?module=http&target={scheme}://127.0.0.1:{at.port}/"
@@ -251,7 +251,7 @@ def noted(path: Path) -> dict[str, Any]:
     return found
 
 
-async def punctuality(folder: Path, at: Target) -> Punctuality:
+async def punctuality(folder: Path, at: SmallServer) -> Punctuality:
     """One round at ``BUSY_RATE``, half of it on fresh connections."""
     ours, bare = folder / "lateness.json", folder / "ticker.json"
     ticker = [sys.executable, "-m", "benchmarks.canary_host", "ticker", str(BUSY_RATE), str(bare)]
@@ -284,7 +284,7 @@ class Stall:
     failed: int
 
 
-async def stall(folder: Path, at: Target) -> Stall:
+async def stall(folder: Path, at: SmallServer) -> Stall:
     """The target is stopped for two seconds; then the canary's intentions end, and all that it intended must have been reported."""
     ours = folder / "stall.json"
     async with canary(folder, at, STALL_RATE, ("fresh", "pooled"), str(ours)) as (pid, stub):

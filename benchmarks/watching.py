@@ -29,7 +29,7 @@ from pathlib import Path
 import msgspec
 
 from benchmarks import named_sites
-from benchmarks.canary_cost import BLACKBOX, Target, target
+from benchmarks.canary_cost import BLACKBOX, SmallServer, target
 from benchmarks.figures import Result
 from benchmarks.key_exchange import relay
 from benchmarks.target_files import free_port
@@ -143,7 +143,7 @@ class Started:
 
     case: Case
     folder: Path
-    server: Target | named_sites.Sites
+    server: SmallServer | named_sites.Sites
     pids: tuple[int, ...]
 
     def totals(self) -> dict[str, float]:
@@ -161,7 +161,7 @@ def start(case: Case, stack: contextlib.ExitStack) -> Started:
     checks, scheme = ROWS[case.row]
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
     is_named = case.row in NAMED_ROWS
-    server: Target | named_sites.Sites = stack.enter_context(
+    server: SmallServer | named_sites.Sites = stack.enter_context(
         named_sites.sites(folder) if is_named else target(folder, tls=scheme == "https")
     )
     ports = [server.port] * checks

@@ -34,7 +34,7 @@ from collector.queries.ledger import LedgerReader
 from fivenines_core.io import disk_watch
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.series import ScrapeState
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -192,7 +192,7 @@ def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
 
 def _build_scraping(
     config: CollectorConfig, ports: Ports, writer: LedgerWriter, metrics: Metrics
-) -> tuple[Callable[[], list[TargetState]], list[Task]]:
+) -> tuple[Callable[[], list[ScrapeState]], list[Task]]:
     """Return a function that lists the states of the scraped servers, and the tasks that query them."""
     clear_removed_targets(config)
     if not (config.scrape or config.service_counters):

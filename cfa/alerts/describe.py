@@ -17,7 +17,7 @@ from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure
 from cfa.detectors.diagnosis.server_view import side_of
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.recovery_reasons import BLIP, RECOVERED
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.messages.checks import PARTIAL_REASONS
 from cfa.messages.traffic import REQUESTS_FAIL
 from cfa.statistics.objective import Objective, failure_ratio_upper_bound, jeffreys_interval
@@ -103,7 +103,7 @@ def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
     """Return the least that a page needs. This is the fallback if building the full details raises an exception."""
     services = tuple(alert.service for alert in alerts)
     return IncidentDetails(
-        source=Source.CHECKS,
+        source=DetectorKind.CHECKS,
         scope={"service": services[0]},  # a scope can name only one; ``services`` lists them all
         operations=("read",),
         side="client",
@@ -174,7 +174,7 @@ class IncidentWriter:
         # These fields also describe database incidents. For checks, ``endpoints`` holds the names of the checks,
         # ``tables`` holds the services, and the operations are fixed values.
         details = IncidentDetails(
-            source=Source.CHECKS,
+            source=DetectorKind.CHECKS,
             scope=scope,
             finding=classify_failure(breakdown, NO_SERVERS),
             operations=("read",),

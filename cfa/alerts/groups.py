@@ -38,7 +38,7 @@ from cfa.incidents.lifecycle import (
     with_details,
 )
 from cfa.incidents.recovery_reasons import BLIP, RECOVERED, RECOVERY_REASONS
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
@@ -481,7 +481,7 @@ class IncidentGroups:
         """Take over an open incident from an older snapshot without announcing anything, and return it."""
         adopted = replace(
             incident,
-            source=Source.CHECKS,
+            source=DetectorKind.CHECKS,
             services=tuple(alert.service for alert in alerts),
             affected=tuple(self._writer.affected_service(alert) for alert in alerts),
         )

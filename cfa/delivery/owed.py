@@ -14,7 +14,7 @@ from cfa.delivery.tracked import Routings, TrackedIncident
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import LOG, Notification, Reported
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
@@ -81,7 +81,7 @@ def routed_alerts(
 
 def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
     # An incident about a scheduled job lists exactly one service, the job.
-    if incident.source is Source.JOB:
+    if incident.source is DetectorKind.JOB:
         service = incident.services[0]
     # A configuration may list no services at all. A missing name then does not mean a removal.
     if service == WHOLE_INCIDENT or not inventory.services:

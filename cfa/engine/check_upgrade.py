@@ -22,7 +22,7 @@ from cfa.detectors.table_probes.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.alert_status import KnownFailure
 from cfa.incidents.incident import Incident, alerts_of
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import Subject, is_check
 from fivenines_core.wire.incident import FailureExample
@@ -67,7 +67,7 @@ def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
 def _take_failures_as_known(evaluator: EvaluatorState) -> None:
     """Keep a check that had an incident of its own from making its service's one alert worse."""
     for triaged in evaluator.triage.incidents.values():
-        if triaged.incident.source is not Source.CHECKS:
+        if triaged.incident.source is not DetectorKind.CHECKS:
             continue
         alerts = []
         for alert in triaged.alerts:

@@ -31,7 +31,7 @@ from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.subject import is_check, part_of, trusted_readings
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
@@ -160,7 +160,7 @@ class Evaluator(EvaluatorState):
         for triaged in self.triage.incidents.values():
             incident = triaged.incident
             # The detector for checks ends a removed service's alert by itself, and keeps the others of its incident.
-            if incident.state == "closed" or incident.source is Source.CHECKS:
+            if incident.state == "closed" or incident.source is DetectorKind.CHECKS:
                 continue
             full_scope = self.scopes.expand(incident.scope)  # adds what contains it, such as an endpoint's service
             if is_removed(incident, full_scope, self.config.removed, self.at):
@@ -277,7 +277,7 @@ class Evaluator(EvaluatorState):
         self.observers.last_seen_at = {}
         events = []
         for incident in self.incidents():
-            if incident.state == "open" and incident.source is not Source.JOB:
+            if incident.state == "open" and incident.source is not DetectorKind.JOB:
                 events += self._resolve(incident.id, NO_LONGER_WATCHED)
         return events
 

@@ -34,7 +34,7 @@ from cfa.incidents.evidence import Evidence, Suspect, TotalFailure
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
 from cfa.incidents.needed_tables import owner_of_table
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
@@ -282,9 +282,9 @@ class EvaluatorState:
 
     def is_failing(self, incident: Incident, service: str, since: float = NEVER) -> bool:
         """Return whether the alert for ``service`` in an incident is failing now, by results from ``since`` on."""
-        if incident.source is Source.JOB:
+        if incident.source is DetectorKind.JOB:
             return self.jobs.is_failing(incident, since)
-        if incident.source is Source.CHECKS:
+        if incident.source is DetectorKind.CHECKS:
             return self.alerts.is_failing(incident, service, since)
         # Any other incident counts as failing while it is open. The exception is an incident about counters, which
         # stays open for long after its last failure, and is called quiet during that time.
@@ -292,7 +292,7 @@ class EvaluatorState:
 
     def _is_watched(self, incident: Incident, service: str, at: float) -> bool:
         """Return whether the results behind the alert for ``service`` are recent enough to say anything at ``at``."""
-        if incident.source is Source.CHECKS:
+        if incident.source is DetectorKind.CHECKS:
             return self.alerts.is_watched(incident, service, at)
         return True
 
@@ -300,7 +300,7 @@ class EvaluatorState:
         return self.alerts.fails_only_in_traffic(incident, service)
 
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
-        if incident.source is Source.CHECKS:
+        if incident.source is DetectorKind.CHECKS:
             return self.alerts.total_failures(incident, service)
         return self.tables.worsenings(incident) if self.tables else []
 
@@ -317,12 +317,12 @@ class EvaluatorState:
         suspects = set()
         if self.tables:
             for table in self.tables.suspected_tables(at):
-                suspects.add(Suspect(owner_of_table(table, inventory), Source.TABLE_PROBES))
+                suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.TABLE_PROBES))
         if self.counters:
             from cfa.detectors.counters.suspects import newly_failing_tables  # noqa: PLC0415
 
             for table in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
-                suspects.add(Suspect(owner_of_table(table, inventory), Source.COUNTERS))
+                suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.COUNTERS))
         return suspects
 
     def _probes_may_locate(self, incident: Incident) -> bool:
@@ -331,6 +331,6 @@ class EvaluatorState:
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""
         # A job fails by its pings, so failed requests are never the same failure.
-        if incident.source is Source.JOB:
+        if incident.source is DetectorKind.JOB:
             return []
         return [name for detector in self.counter_detectors for name in detector.explaining_ids(incident, at)]

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 
 
 class TotalFailure(NamedTuple):
@@ -29,7 +29,7 @@ class Suspect(NamedTuple):
     """A service whose tables may page soon, and the ``source`` that sees them fail."""
 
     service: str
-    source: Source
+    source: DetectorKind
 
 
 @dataclass(frozen=True, slots=True)

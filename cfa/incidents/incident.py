@@ -21,7 +21,7 @@ import msgspec
 
 from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, Phase
 from cfa.incidents.older_releases import infer_source
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.public_updates import current_updates
 from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
@@ -63,12 +63,12 @@ class Incident(IncidentRecord):
     Read the alerts with :func:`alerts_of`, which also works for an incident that has not been through triage.
     """
 
-    source: Source = Source.NOT_RECORDED
+    source: DetectorKind = DetectorKind.NOT_RECORDED
     alerts: tuple[AlertStatus, ...] = ()
 
     def __post_init__(self) -> None:
         # Older releases stored no source. It is inferred here, because incidents are loaded from several places.
-        if self.source is Source.NOT_RECORDED:
+        if self.source is DetectorKind.NOT_RECORDED:
             object.__setattr__(self, "source", infer_source(self))
 
     def service_of(self, alert: AlertStatus) -> str:
@@ -154,7 +154,7 @@ class Incident(IncidentRecord):
     @property
     def is_about_failing_tables(self) -> bool:
         """True if it comes from the failed requests that servers or customers count."""
-        return self.source is Source.COUNTERS and self.category == "availability"
+        return self.source is DetectorKind.COUNTERS and self.category == "availability"
 
     @property
     def is_about_delivery(self) -> bool:
@@ -164,7 +164,7 @@ class Incident(IncidentRecord):
     @property
     def is_internal(self) -> bool:
         """True if it is about the alarm engine itself rather than something monitored (:mod:`cfa.delivery.commit`)."""
-        return self.source is Source.ENGINE
+        return self.source is DetectorKind.ENGINE
 
     @property
     def trouble(self) -> TroubleKind | None:

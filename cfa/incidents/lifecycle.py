@@ -19,7 +19,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from cfa.incidents.incident import FIRE_DRILL_PREFIX, SEVERITY_ORDER, Incident, IncidentEvent
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.timeline import with_entry
 from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.incident import (
@@ -121,7 +121,7 @@ class IncidentDetails(TypedDict):
     This module only copies them into the incident. They are described in :mod:`fivenines_core.wire.incident`.
     """
 
-    source: Source
+    source: DetectorKind
     scope: dict[str, str]
     operations: tuple[str, ...]
     side: Side
@@ -263,7 +263,7 @@ def internal_problem_details(
     subject = next(iter(scope.values()))
     examples = (warning_example(since, "internal_error", subject, error),) if error else ()
     return IncidentDetails(
-        source=Source.ENGINE,
+        source=DetectorKind.ENGINE,
         scope=scope,
         category="monitoring",
         operations=(),

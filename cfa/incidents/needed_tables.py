@@ -15,7 +15,7 @@ None if the incident is not about checks.
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import STORE, service_of
 from fivenines_core.wire.incident import AffectedService
@@ -26,7 +26,7 @@ SLOT_SECONDS = 10.0
 """Counters date a failure by the start of its slot, which may be this much too early."""
 MAX_INTERVAL_SECONDS = 120.0
 """The upper limit on the time that is added to ``SAME_TIME_SECONDS`` for the next probe or run."""
-MAX_WAIT_SECONDS = {Source.TABLE_PROBES: 30.0, Source.COUNTERS: 45.0}
+MAX_WAIT_SECONDS = {DetectorKind.TABLE_PROBES: 30.0, DetectorKind.COUNTERS: 45.0}
 """How long after its first failure a service may hold back its page, to see whether its failing tables page first.
 
 It depends on who sees them fail: counters page only after 30 s, at their next tick. :mod:`cfa.incidents.needs` applies it.
@@ -56,7 +56,7 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
     if incident.category != "availability" or is_about_canaries:
         return set()
     owners = {owner_of_table(table, inventory) for table in incident.blast_radius.tables}
-    if incident.source is Source.COUNTERS:
+    if incident.source is DetectorKind.COUNTERS:
         # Request counters also report routes. One failing route does not mean that its whole service fails, so only the
         # database tables count here.
         return owners & {STORE}
@@ -67,15 +67,15 @@ def can_explain(cause: Incident, incident: Incident, affected: AffectedService |
     """Return whether ``cause``, a needed service's incident, explains the failure of ``affected`` in ``incident``."""
     is_of_whole_service = "service" in cause.scope
     # Failing checks, a failing job and a whole service's failing requests always explain it. The rest is about tables.
-    if cause.source in (Source.CHECKS, Source.JOB):
+    if cause.source in (DetectorKind.CHECKS, DetectorKind.JOB):
         return True
-    if cause.source is Source.COUNTERS and is_of_whole_service:
+    if cause.source is DetectorKind.COUNTERS and is_of_whole_service:
         return True
 
     seconds_later = incident.failing_since(affected) - cause.first_failure_at
     if seconds_later < -SAME_TIME_SECONDS:
         return False  # the service failed before the tables did
-    if cause.source is Source.COUNTERS:
+    if cause.source is DetectorKind.COUNTERS:
         seconds_later -= SLOT_SECONDS
     # A service without counts of its own is taken to fail completely.
     own_ratio = affected.failures / affected.attempts if affected and affected.attempts else 1.0
@@ -85,7 +85,7 @@ def can_explain(cause: Incident, incident: Incident, affected: AffectedService |
 
     # The service began to fail well after the cause, so the two failure ratios are compared. That needs the fraction of
     # all the database's requests that fail, which is known from probes but not from request counters.
-    if cause.source is Source.COUNTERS:
+    if cause.source is DetectorKind.COUNTERS:
         return False
     # For example, if half of the requests fail in a zone that gets a third of them, a sixth of all requests fail. The
     # service's own ratio may be higher by ``MAX_RATIO_FACTOR``, because traffic is not spread evenly.

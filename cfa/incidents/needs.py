@@ -26,7 +26,7 @@ from cfa.incidents.followers import MAX_LAG_SECONDS, Follower, NeededService, ne
 from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import MAX_WAIT_SECONDS, can_explain, services_of
 from cfa.incidents.silence import Mute, active_mutes
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
@@ -88,7 +88,7 @@ class Needs:
 
         Only failing checks are judged here. :func:`~cfa.incidents.needed_tables.can_explain` judges the other causes.
         """
-        if cause.source is not Source.CHECKS:
+        if cause.source is not DetectorKind.CHECKS:
             return True
         wide_since = self._evidence.widely_failing_since(cause, needed)
         if wide_since is None:
@@ -156,7 +156,7 @@ class Needs:
             awaits_probe = other.alert.phase == "firing" and other.alert.unmuted_at is not None
             if (
                 awaits_probe
-                and other.incident.source is Source.CHECKS
+                and other.incident.source is DetectorKind.CHECKS
                 and self._is_failing(other.incident, other.alert)
             ):
                 return True
@@ -242,7 +242,7 @@ class Needs:
         if not self._is_failing(cause.incident, cause.alert):
             # A return keeps its alert firing for ten healthy minutes. Its followers must not wait that long to page.
             return cause.alert.returns > 0
-        if cause.incident.source is not Source.CHECKS:
+        if cause.incident.source is not DetectorKind.CHECKS:
             return False
         return self._evidence.widely_failing_since(cause.incident, cause.service) is None
 

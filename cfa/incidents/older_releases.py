@@ -3,29 +3,29 @@
 from typing import Any
 
 from cfa.incidents.fleet_reasons import FLEET_REASONS
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.wire.incident import IncidentRecord
 
 _RULE_REASONS = ("certificate_expires_soon", "replica_stale")
 _ENGINE_SCOPE_KEYS = ("destination", "task", "fire_drill", "trouble")
 
 
-def infer_source(incident: IncidentRecord) -> Source:
+def infer_source(incident: IncidentRecord) -> DetectorKind:
     """Return the source of an incident that release 85ce5e7f or an earlier one stored, from the fields that it has."""
     if incident.affected:
-        return Source.CHECKS
+        return DetectorKind.CHECKS
     if incident.job:
-        return Source.JOB
+        return DetectorKind.JOB
     if incident.category == "fire_drill":
-        return Source.ENGINE
+        return DetectorKind.ENGINE
     if incident.category == "monitoring" and any(key in incident.scope for key in _ENGINE_SCOPE_KEYS):
-        return Source.ENGINE
+        return DetectorKind.ENGINE
     if incident.reason in FLEET_REASONS:
-        return Source.LOCATIONS
+        return DetectorKind.LOCATIONS
     if incident.category in ("monitoring", "durability") or incident.reason in _RULE_REASONS:
-        return Source.RULE
+        return DetectorKind.RULE
     # A probe always knows why it failed. A counter only says how many requests did.
-    return Source.TABLE_PROBES if incident.reasons else Source.COUNTERS
+    return DetectorKind.TABLE_PROBES if incident.reasons else DetectorKind.COUNTERS
 
 
 def status_of_whole_incident(stored_triage: dict[str, Any]) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 from enum import StrEnum
 
 
-class Source(StrEnum):
+class DetectorKind(StrEnum):
     """The kind of evidence that opened an incident."""
 
     CHECKS = "checks"

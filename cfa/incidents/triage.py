@@ -26,7 +26,7 @@ from cfa.incidents.mute_reasons import mute_reason, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.review import Review
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_affected
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
@@ -110,7 +110,9 @@ class Triage:
         # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
         # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
         # the changes itself by comparing each service's entry with what it last sent.
-        has_news = event.event == "updated" and event.reason != FIGURES and event.incident.source is not Source.CHECKS
+        has_news = (
+            event.event == "updated" and event.reason != FIGURES and event.incident.source is not DetectorKind.CHECKS
+        )
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
 

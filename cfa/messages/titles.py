@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.messages import monitoring, risks
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
@@ -25,15 +25,15 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
-    (lambda incident: incident.source is Source.LOCATIONS, describe_locations),
+    (lambda incident: incident.source is DetectorKind.LOCATIONS, describe_locations),
     (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
     (lambda incident: incident.category == "durability", risks.describe_archive),
     (lambda incident: incident.category == "latency", describe_slowness),
     (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
     (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),
-    (lambda incident: incident.source is Source.JOB, describe_job),
-    (lambda incident: incident.source is Source.CHECKS, describe_checks),
-    (lambda incident: incident.source is Source.COUNTERS and incident.evidence.failures, describe_counters),
+    (lambda incident: incident.source is DetectorKind.JOB, describe_job),
+    (lambda incident: incident.source is DetectorKind.CHECKS, describe_checks),
+    (lambda incident: incident.source is DetectorKind.COUNTERS and incident.evidence.failures, describe_counters),
     (lambda incident: are_only_checks(incident.blast_radius.operations), describe_checks),
 )
 """Each kind's test and describer. The first match wins, and anything else is about probes of a store."""

@@ -7,7 +7,7 @@ from cfa.detectors.jobs.state import Job
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.services.catalogue import ServiceCatalogue
 
 
@@ -46,7 +46,7 @@ def is_note(incident: Incident) -> bool:
     """Return whether the services work despite the incident: it is about a certificate, few locations or a lone client."""
     if incident.reason == CertificateExpiryDetector.reason:
         return True
-    if incident.source is not Source.CHECKS:
+    if incident.source is not DetectorKind.CHECKS:
         return False
     for affected in incident.affected:
         if affected.traffic and not affected.traffic.lone_client:
@@ -65,7 +65,7 @@ def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:
     """Return since when everything in an open incident has worked again, or None."""
     if incident.state != "open":
         return None
-    if incident.source is Source.JOB:
+    if incident.source is DetectorKind.JOB:
         job = jobs.get(incident.scope.get("service", ""))
         return _job_recovered_at(job) if job else None
     times = []

@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple
 from cfa.alerts.status import ServiceStatus
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.messages.description import latest_start
 from cfa.services.open_incidents import OpenIncident, is_note
 from fivenines_core.wire.api_services import JobStatus
@@ -110,7 +110,7 @@ def _state_by_checks(facts: ServiceFacts) -> State:
         return State("ok")
     # If a service failed again soon after recovering, its alert keeps firing until it has been healthy for ten minutes.
     # During that wait the service works, and is shown as ok.
-    about_checks = [each for each in facts.open_incidents if each.incident.source is Source.CHECKS]
+    about_checks = [each for each in facts.open_incidents if each.incident.source is DetectorKind.CHECKS]
     has_recovered = any(each.recovered_at for each in about_checks)
     if checks.state == "firing" and has_recovered:
         return State("ok") if checks.has_recent_result else State("unknown", checks.last_result_at)

@@ -21,7 +21,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute, patterns_in
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, open_incidents
 from cfa.services.state_rule import (
@@ -139,7 +139,9 @@ class ServiceStates:
 
 def _is_about_checks(incident: Incident) -> bool:
     # The operation alone does not tell, because a service's request counters use the same operation as its checks.
-    return incident.source is not Source.COUNTERS and any(is_check(name) for name in incident.blast_radius.operations)
+    return incident.source is not DetectorKind.COUNTERS and any(
+        is_check(name) for name in incident.blast_radius.operations
+    )
 
 
 def _has_left(service: str, config: CfaConfig) -> bool:

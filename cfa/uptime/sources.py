@@ -18,7 +18,7 @@ from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 _IN_LEDGER: dict[TrafficSource, tuple[int, ...]] = {"servers": (SERVERS,), "clients": CLIENTS}
 
 
-class Source(NamedTuple):
+class SourceTimeline(NamedTuple):
     """A service's timeline by one source. It does not count for uptime if ``uptime_from`` leaves it out."""
 
     name: EvidenceSource
@@ -30,7 +30,7 @@ class Source(NamedTuple):
         return self.timeline.uptime(start, end, objective=1.0)
 
 
-def sources_of(book: UptimeBook, service: str) -> list[Source]:
+def sources_of(book: UptimeBook, service: str) -> list[SourceTimeline]:
     """Return the sources that are configured or have counts. A service with only checks has nothing to compare."""
     if not book.inventory.has_traffic_alert(service):
         return []
@@ -49,7 +49,7 @@ def sources_of(book: UptimeBook, service: str) -> list[Source]:
             timelines[name] = book.source_timeline(service, name, _silent_times(counted[name], counted_by_any))
         else:
             timelines[name] = Timeline(UptimeEvidence(service=service))
-    return [Source(name, timeline, name in settings.uptime_from) for name, timeline in timelines.items()]
+    return [SourceTimeline(name, timeline, name in settings.uptime_from) for name, timeline in timelines.items()]
 
 
 def _intervals_with_counts(book: UptimeBook, service: str, source: TrafficSource) -> list[Span]:

@@ -40,7 +40,7 @@ from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
-from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.troubles import TROUBLES_PATH, TroubleKind
 
 logger = logging.getLogger("collector")
@@ -83,7 +83,7 @@ class CollectorApi:
         registry: CollectorRegistry,
         optional_routes: Sequence[Callable[[web.UrlDispatcher], None]],
         confirmations: ConfirmationApi,
-        targets: Callable[[], list[TargetState]],
+        targets: Callable[[], list[ScrapeState]],
         access: AccessPolicy,
         totals_collector: Collector | None = None,
         late_seconds: float = ingest.LATE_SECONDS,

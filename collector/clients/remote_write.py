@@ -39,7 +39,7 @@ SETTLES_NS = 120 * 10**9
 """The time after a program's first sample during which its other, already existing series may still be arriving."""
 
 Labels = Mapping[str, str]
-Target = tuple[tuple[str, str], ...]
+ScrapeLabels = tuple[tuple[str, str], ...]
 """The sorted labels that all series of one program share."""
 
 
@@ -108,7 +108,7 @@ class CounterMapper:
             for rule in config.counters
         }
         """By metric, the labels that do not identify the program: they vary by request, or by Prometheus replica."""
-        self._start_times: dict[tuple[str, str], dict[Target, int]] = {}
+        self._start_times: dict[tuple[str, str], dict[ScrapeLabels, int]] = {}
         self._gauge_names: set[str] = set()
 
     def dimensions_of(self, labels: Labels) -> PointDimensions | str:
@@ -168,7 +168,7 @@ class CounterMapper:
         )
 
 
-def _sorted_pairs(labels: Labels, without: frozenset[str]) -> Target:
+def _sorted_pairs(labels: Labels, without: frozenset[str]) -> ScrapeLabels:
     return tuple(sorted(pair for pair in labels.items() if pair[0] not in without))
 
 

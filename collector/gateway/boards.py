@@ -10,7 +10,7 @@ from itertools import takewhile
 
 from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
 from collector.gateway.grants import Grant, Grants
-from fivenines_core.wire.assignment import Assignment, Target
+from fivenines_core.wire.assignment import AssignedProbe, Assignment
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
 
 
@@ -63,7 +63,7 @@ class AssignmentBoard:
         """Add what an earlier run, or the other gateway of a pair, has given to the locations."""
         self.grants = self.grants.including(grants, time.time())
 
-    def targets_of(self, location: str) -> set[Target]:
+    def targets_of(self, location: str) -> set[AssignedProbe]:
         """Return what the location may report on."""
         return {grant.target for grant in self.grants.of(location, time.time())}
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from collector.ingest.batch import LATE_SECONDS
-from fivenines_core.wire.assignment import Target
+from fivenines_core.wire.assignment import AssignedProbe
 
 GRACE_SECONDS = LATE_SECONDS
 """How long a withdrawn target still counts. A canary that is cut off probes on, and its results arrive this late."""
@@ -14,7 +14,7 @@ class Grant(NamedTuple):
     """A location's right to report on a target until a UTC time, which is None while the target is assigned to it."""
 
     location: str
-    target: Target
+    target: AssignedProbe
     until: float | None = None
 
 
@@ -22,7 +22,7 @@ class Grants:
     """An immutable set of grants. Of several for one location and target, the longest is kept."""
 
     def __init__(self, grants: Iterable[Grant] = ()) -> None:
-        self._by_location: dict[str, dict[Target, Grant]] = {}
+        self._by_location: dict[str, dict[AssignedProbe, Grant]] = {}
         for grant in sorted(grants, key=lambda grant: (grant.until is None, grant.until or 0.0)):
             self._by_location.setdefault(grant.location, {})[grant.target] = grant
 
@@ -35,7 +35,7 @@ class Grants:
         grants = self._by_location.get(location, {}).values()
         return [grant for grant in grants if grant.until is None or grant.until > now]
 
-    def reassigned(self, assigned: Mapping[str, Iterable[Target]], now: float) -> "Grants":
+    def reassigned(self, assigned: Mapping[str, Iterable[AssignedProbe]], now: float) -> "Grants":
         """Return the grants once each location has exactly the ``assigned`` targets."""
         current = (Grant(location, target) for location, targets in assigned.items() for target in targets)
         return Grants((*current, *_withdrawn(self.all(), now)))

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 import msgspec
 
 from fivenines_core.model.subject import is_check, service_of
-from fivenines_core.wire.assignment import Target
+from fivenines_core.wire.assignment import AssignedProbe
 from fivenines_core.wire.observation import Vantage
 
 HOST_INFIX = "-canary-"
@@ -25,10 +25,10 @@ class _Result(msgspec.Struct, gc=False, kw_only=True):
     endpoint: str | None = None
 
     @property
-    def target(self) -> Target:
+    def target(self) -> AssignedProbe:
         # A table's own name is left out, because a canary may take it from a variable of its machine.
         service = self.table if is_check(self.operation) else service_of(self.table, self.operation)
-        return Target(self.endpoint or "", service, is_check(self.operation))
+        return AssignedProbe(self.endpoint or "", service, is_check(self.operation))
 
 
 class _Series(_Result, kw_only=True):
@@ -94,14 +94,14 @@ def foreign_part(batch: BatchOutline, location: str, locations: Iterable[str]) -
     return None if owner_of_host(batch.host, locations) == location else f"the host {batch.host[:80]!r}"
 
 
-def names_not_given(batch: BatchOutline, given: Collection[Target]) -> set[str]:
+def names_not_given(batch: BatchOutline, given: Collection[AssignedProbe]) -> set[str]:
     """Return the checks and endpoints that a batch reports on in any way that ``given`` does not cover."""
     results = (result for reading in batch.readings for result in (reading.series, *reading.failures))
     names = {target.name for result in results if (target := result.target) not in given}
     return names | {batch.unobserved[index].endpoint for index in _unobserved_not_given(batch, given)}
 
 
-def only_given(body: bytes, batch: BatchOutline, given: Collection[Target]) -> bytes:
+def only_given(body: bytes, batch: BatchOutline, given: Collection[AssignedProbe]) -> bytes:
     """Return ``body`` with only the results for ``given`` targets. The rest stays raw, for the collector to validate."""
     fields = msgspec.json.decode(body, type=dict[str, msgspec.Raw])
     readings = [
@@ -114,13 +114,13 @@ def only_given(body: bytes, batch: BatchOutline, given: Collection[Target]) -> b
     return msgspec.json.encode({**fields, "readings": readings, "unobserved": unobserved})
 
 
-def _with_given_failures(raw: msgspec.Raw, reading: _Reading, given: Collection[Target]) -> dict[str, object]:
+def _with_given_failures(raw: msgspec.Raw, reading: _Reading, given: Collection[AssignedProbe]) -> dict[str, object]:
     fields = msgspec.json.decode(raw, type=dict[str, msgspec.Raw])
     failures = zip(_items(fields, "failures"), reading.failures, strict=True)
     return {**fields, "failures": [item for item, failure in failures if failure.target in given]}
 
 
-def _unobserved_not_given(batch: BatchOutline, given: Collection[Target]) -> set[int]:
+def _unobserved_not_given(batch: BatchOutline, given: Collection[AssignedProbe]) -> set[int]:
     """Return the positions of the unobserved counts that ``given`` does not cover. They name no service."""
     names = {(target.name, target.is_check) for target in given} if batch.unobserved else set()
     return {index for index, row in enumerate(batch.unobserved) if (row.endpoint, is_check(row.operation)) not in names}

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, RequestFate, TargetState, Unobserved
+from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, RequestFate, ScrapeState, Unobserved
 
 COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
@@ -32,7 +32,7 @@ class ScrapeSubmission:
     zone: str
     readings: tuple[Reading, ...] = ()
     by_part: tuple[PartReadings, ...] = ()
-    targets: tuple[TargetState, ...] = ()
+    targets: tuple[ScrapeState, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
     fates: tuple[RequestFate, ...] = ()
     cut_off: CutOff | None = None

@@ -32,7 +32,7 @@ from collector.scrape.store_reader import StoreReader
 from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.troubles import TroubleKind, service_component
 
 logger = logging.getLogger("collector")
@@ -63,7 +63,7 @@ class Scraper:
         self._metrics = metrics
         self._clock = clock
         self._clock_step = ClockStep()
-        self._states: dict[str, TargetState] = {}
+        self._states: dict[str, ScrapeState] = {}
         self._date_headers: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
         self._warnings: set[tuple[str, str]] = set()
@@ -82,7 +82,7 @@ class Scraper:
                     self._readers.append(ServiceReader(counters, target, parts))
         self._unreadable = UnreadableServices(sources, TROUBLES)
 
-    def states(self) -> list[TargetState]:
+    def states(self) -> list[ScrapeState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
         names = [reader.target.name for reader in self._readers]
         return [self._states[name] for name in names if name in self._states]
@@ -169,11 +169,11 @@ class Scraper:
             self._date_headers[name] = (date, at)
         return bool(date) and at - self._date_headers[name][1] > FROZEN_SECONDS
 
-    def _update_state(self, target: ScrapeTarget, result: ScrapeResult, at: float) -> tuple[TargetState, ...]:
+    def _update_state(self, target: ScrapeTarget, result: ScrapeResult, at: float) -> tuple[ScrapeState, ...]:
         """Record the target's state, and return it if it changed. Changed gauges alone wait for the periodic report."""
         before = self._states.get(target.name)
         problem, up = result.problem, not result.problem
-        state = TargetState(
+        state = ScrapeState(
             target=target.name,
             zone=target.zone,
             role=target.role,

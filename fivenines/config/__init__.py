@@ -39,7 +39,7 @@ from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems
 from fivenines.config.shares import EntryCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
-from fivenines.config.source import Source
+from fivenines.config.source import MergedFiles
 from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
 from fivenines.config.status_url import StatusUrl, status_url_warnings
 from fivenines.config.unfilled import Unfilled, find_unfilled
@@ -229,7 +229,7 @@ def read_config_text(path: Path) -> str:
 def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     """Parse and validate ``text`` as the content of the file ``name``; raise :class:`ConfigError` if it is invalid."""
     try:
-        source = Source(text, name, purpose, shape_of(Config))
+        source = MergedFiles(text, name, purpose, shape_of(Config))
     except FileError as error:
         raise ConfigError(str(error)) from error
     if source.problems:
@@ -315,7 +315,7 @@ def _location_warnings(config: Config) -> tuple[str, ...]:
     )
 
 
-def _validate(source: Source) -> Config:
+def _validate(source: MergedFiles) -> Config:
     shape = shape_of(Config)
     while True:
         try:

@@ -3,7 +3,7 @@
 import msgspec
 
 from fivenines.config import Config
-from fivenines_core.wire.assignment import Assignment, Target
+from fivenines_core.wire.assignment import AssignedProbe, Assignment
 
 
 def assignment_for(config: Config, location: str) -> Assignment:
@@ -12,8 +12,8 @@ def assignment_for(config: Config, location: str) -> Assignment:
     digest = config.cfa.inventory.digests.get(location) or shares.digest(location)
     probed = config.canary.share_of(location)
     targets = (
-        *(Target(check.name, check.service or check.name, is_check=True) for check in probed.checks),
-        *(Target(endpoint.name, endpoint.service, is_check=False) for endpoint in probed.endpoints),
+        *(AssignedProbe(check.name, check.service or check.name, is_check=True) for check in probed.checks),
+        *(AssignedProbe(endpoint.name, endpoint.service, is_check=False) for endpoint in probed.endpoints),
     )
     settings = msgspec.to_builtins(shares.share(location))
     return Assignment(location=location, digest=digest, settings=settings, targets=targets)

@@ -8,7 +8,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_valida
 from cfa.config.destinations import checked_url
 from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.io.yaml_values import expand_home
-from fivenines_core.model.input_kinds import Duration, Target
+from fivenines_core.model.input_kinds import Duration, FilePlace
 from fivenines_core.model.settings import Holds, Public, Url
 
 MIN_INTERVAL_SECONDS = 60.0
@@ -34,7 +34,7 @@ class BackupConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    to: Annotated[Public, Target.BACKUPS] = Field(
+    to: Annotated[Public, FilePlace.BACKUPS] = Field(
         description="The folder or s3://BUCKET/PREFIX that receives the backups."
     )
     every: Annotated[
@@ -63,6 +63,6 @@ def _expand(value: Any) -> Any:
 
 
 Backup = Annotated[
-    BackupConfig, BeforeValidator(_expand, json_schema_input_type=Annotated[str, Target.BACKUPS] | BackupConfig)
+    BackupConfig, BeforeValidator(_expand, json_schema_input_type=Annotated[str, FilePlace.BACKUPS] | BackupConfig)
 ]
 """The settings, or only the value of ``to``."""

@@ -11,7 +11,7 @@ from fivenines_core.io.quantities import thousands_doubt
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.clock_times import time_of_day_doubt
-from fivenines_core.model.input_kinds import Calendar, Duration, ListOf, Target
+from fivenines_core.model.input_kinds import Calendar, Duration, FilePlace, ListOf
 from fivenines_core.model.name_lists import split_names, split_words
 from fivenines_core.model.settings import Mark
 from fivenines_core.model.time_zones import time_zone_doubt
@@ -135,6 +135,6 @@ _DOUBTS: dict[Mark, Callable[[str], str | None]] = {
     Calendar.HOURS: hours_doubt,
     Calendar.SCHEDULE: schedule_doubt,
     Calendar.TIME_ZONE: time_zone_doubt,
-    Target.BACKUPS: _one_place_doubt,
-    Target.REPORTS: _report_targets_doubt,
+    FilePlace.BACKUPS: _one_place_doubt,
+    FilePlace.REPORTS: _report_targets_doubt,
 }

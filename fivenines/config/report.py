@@ -11,7 +11,7 @@ from fivenines.config.notify import Mail, as_list
 from fivenines.config.report_targets import split_targets, target_settings
 from fivenines.config.status_pages import name_problem
 from fivenines_core.io.yaml_node import KeyPath
-from fivenines_core.model.input_kinds import ListOf, Target
+from fivenines_core.model.input_kinds import FilePlace, ListOf
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.settings import Holds, Public
 
@@ -47,7 +47,7 @@ def _list_receivers(value: Any) -> list[Any]:
     return receivers
 
 
-_Written = Annotated[Public, Target.REPORTS] | To
+_Written = Annotated[Public, FilePlace.REPORTS] | To
 _To = Annotated[To, BeforeValidator(_expand_receiver)]
 
 

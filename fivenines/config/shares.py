@@ -17,13 +17,13 @@ from fivenines.config.unfilled import Unfilled
 from fivenines.config.written_secrets import written_secret
 from fivenines_core.model.inventory import Inventory
 
-Target = Check | EndpointConfig
+CheckOrEndpoint = Check | EndpointConfig
 
 
 class TargetEntry:
     """The :class:`~canary.config.share.ShareEntry` of one check or endpoint, as JSON values."""
 
-    def __init__(self, target: Target, unfilled: dict[str, Any] | None) -> None:
+    def __init__(self, target: CheckOrEndpoint, unfilled: dict[str, Any] | None) -> None:
         self.target, self.unfilled = target, unfilled
         included = {"service"} if unfilled else None
         settings = target.model_dump(
@@ -49,7 +49,7 @@ class EntryCache:
 
     _by_name: dict[str, TargetEntry] = field(default_factory=dict, compare=False, repr=False)
 
-    def entry(self, target: Target, unfilled: Unfilled) -> TargetEntry:
+    def entry(self, target: CheckOrEndpoint, unfilled: Unfilled) -> TargetEntry:
         """Return the target's entry, which is built only once."""
         entry, written = self._by_name.get(target.name), unfilled.targets.get(target.name)
         if entry is None or entry.target is not target or entry.unfilled is not written:

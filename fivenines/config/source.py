@@ -22,7 +22,7 @@ from fivenines_core.model.input_kinds import LIST_MARKS
 from fivenines_core.model.masking import register_secrets, without_secrets
 
 
-class Source:
+class MergedFiles:
     """The merged files of one configuration. Raises ``FileError`` if one cannot be parsed.
 
     ``tree`` has the variables filled in, and ``written`` has not. ``problems`` lists the reasons not to validate it.

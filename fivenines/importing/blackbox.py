@@ -9,7 +9,7 @@ from fivenines.importing.blackbox_http import http_check
 from fivenines.importing.blackbox_probers import dns_check, grpc_check, icmp_check, tcp_check
 from fivenines.importing.documents import Files, Section, children, has_key, map_texts, origin, parse_source
 from fivenines.importing.model import Destination, Entry, Findings
-from fivenines.importing.prometheus_jobs import Target, find_targets, is_other_exporter
+from fivenines.importing.prometheus_jobs import RequestedProbe, find_targets, is_other_exporter
 from fivenines.importing.prometheus_rules import Rule, apply_rules, read_rules
 from fivenines.importing.requests import address_label, with_scheme
 from fivenines.importing.texts import duration_text, service_name
@@ -62,11 +62,11 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
             _translate(entry, target, Section(module, environ), rules, files)
 
 
-def _label(target: Target) -> str:
+def _label(target: RequestedProbe) -> str:
     return address_label(target.address) if target.address else f"job {target.job}"
 
 
-def _module(entry: Entry, target: Target, modules: list[tuple[str, Node]]) -> Node:
+def _module(entry: Entry, target: RequestedProbe, modules: list[tuple[str, Node]]) -> Node:
     """Return the target's module. Of several with its name, the one nearest to the job's file is meant."""
     if candidates := [module for name, module in modules if name == target.module]:
         folders = set(PurePath(target.node.file).parents)
@@ -77,7 +77,7 @@ def _module(entry: Entry, target: Target, modules: list[tuple[str, Node]]) -> No
     raise ValueError(f"its module {target.module} is in none of the files; add the blackbox.yml that has it")
 
 
-def _translate(entry: Entry, target: Target, module: Section, rules: Sequence[Rule], files: Files) -> None:
+def _translate(entry: Entry, target: RequestedProbe, module: Section, rules: Sequence[Rule], files: Files) -> None:
     prober, parameters = module.text("prober"), dict(target.parameters)
     address = _DEFAULT_VALUE.sub(r"\1:-", target.address)
     entry.changes += [f"${name} is taken to be a variable" for name in _SHELL_VARIABLE.findall(address)]

@@ -17,7 +17,7 @@ _SCRAPE_RESOURCES = ("ScrapeConfig", "ServiceMonitor", "PodMonitor")
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class RequestedProbe:
     """One probe that Prometheus asks for. If ``problem`` is set, it stands for targets that could not be listed."""
 
     job: str
@@ -41,7 +41,9 @@ class _Relabeling:
     of_metrics: Sequence[Section]
 
 
-def find_targets(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], notes: list[str]) -> Iterator[Target]:
+def find_targets(
+    nodes: Sequence[Node], files: Files, environ: Mapping[str, str], notes: list[str]
+) -> Iterator[RequestedProbe]:
     """Yield the targets of all jobs among ``nodes``. A job that cannot be read yields one target with the problem."""
     settings = {node.file: node for node in nodes if has_key(node, "scrape_configs", "scrape_config_files")}
     for node in nodes:
@@ -61,10 +63,10 @@ def find_targets(nodes: Sequence[Node], files: Files, environ: Mapping[str, str]
             elif any(has_key(child, "url") for child in children(node.get("serviceMonitor") or node, "targets")):
                 yield from _helm_targets(section.section("serviceMonitor"))
         except Exception as error:  # noqa: BLE001 -- one odd job must not stop the others
-            yield Target(name, node, problem=omission_reason(error))
+            yield RequestedProbe(name, node, problem=omission_reason(error))
 
 
-def _or_problem(template: Target, targets: Iterator[Target]) -> Iterator[Target]:
+def _or_problem(template: RequestedProbe, targets: Iterator[RequestedProbe]) -> Iterator[RequestedProbe]:
     """Yield ``targets``. If reading them fails, yield ``template`` with the problem, so that the job goes on."""
     try:
         yield from targets
@@ -85,12 +87,12 @@ def _parameter_labels(job: Section) -> Labels:
     return {f"__param_{key}": values[0] for key, values in parameters.items() if values}
 
 
-def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]) -> Iterator[Target]:
+def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]) -> Iterator[RequestedProbe]:
     name = job.text("job_name")
     base = {"job": name, "__metrics_path__": job.text("metrics_path", "/metrics"), **_parameter_labels(job)}
     interval = job.seconds("scrape_interval") or defaults.seconds("scrape_interval", DEFAULT_INTERVAL_SECONDS)
     timeout = job.seconds("scrape_timeout") or defaults.seconds("scrape_timeout", DEFAULT_TIMEOUT_SECONDS)
-    template = Target(name, job.node, interval_seconds=interval, timeout_seconds=timeout)
+    template = RequestedProbe(name, job.node, interval_seconds=interval, timeout_seconds=timeout)
     groups = _listed(job, "static_configs")
     for discovery in job.sections("file_sd_configs"):
         patterns = discovery.texts("files")
@@ -118,11 +120,11 @@ def _listed(section: Section, key: str) -> list[Node]:
 
 
 def _group_targets(
-    job: Section, template: Target, groups: list[Node], base: Labels, rules: _Relabeling
-) -> Iterator[Target]:
+    job: Section, template: RequestedProbe, groups: list[Node], base: Labels, rules: _Relabeling
+) -> Iterator[RequestedProbe]:
     """Yield the targets of groups, each of which has a list of addresses and their labels."""
 
-    def read(group: Node, target: Target) -> Iterator[Target]:
+    def read(group: Node, target: RequestedProbe) -> Iterator[RequestedProbe]:
         labels = base | job.wrap(group).pairs("labels") | {"__address__": target.node.text()}
         yield from _relabelled(job, target, labels, rules)
 
@@ -134,7 +136,9 @@ def _group_targets(
             yield from _or_problem(target, read(group, target))
 
 
-def _relabelled(job: Section, template: Target, discovered: Labels, rules: _Relabeling) -> Iterator[Target]:
+def _relabelled(
+    job: Section, template: RequestedProbe, discovered: Labels, rules: _Relabeling
+) -> Iterator[RequestedProbe]:
     """Yield the target that the labels describe after ``rules``, unless it is dropped or is no probe."""
     labels = relabel(discovered, rules.of_targets)
     if labels is None or not labels.get("__metrics_path__", "/probe").endswith("/probe"):
@@ -156,7 +160,7 @@ def _relabelled(job: Section, template: Target, discovered: Labels, rules: _Rela
     )
 
 
-def _probe_targets(resource: Section) -> Iterator[Target]:
+def _probe_targets(resource: Section) -> Iterator[RequestedProbe]:
     metadata, spec = resource.section("metadata"), resource.section("spec")
     name, namespace = metadata.text("name"), metadata.text("namespace", "default")
     template = _operator_target(name, spec)
@@ -165,7 +169,7 @@ def _probe_targets(resource: Section) -> Iterator[Target]:
     static = spec.section("targets").section("staticConfig")
     rules = _Relabeling(static.sections("relabelingConfigs"), spec.sections("metricRelabelings"))
 
-    def read(target: Target) -> Iterator[Target]:
+    def read(target: RequestedProbe) -> Iterator[RequestedProbe]:
         labels = {
             "job": spec.text("jobName") or f"probe/{namespace}/{name}",
             "namespace": namespace,
@@ -183,14 +187,14 @@ def _probe_targets(resource: Section) -> Iterator[Target]:
         yield from _or_problem(target, read(target))
 
 
-def _scrape_resource_targets(name: str, spec: Section) -> Iterator[Target]:
+def _scrape_resource_targets(name: str, spec: Section) -> Iterator[RequestedProbe]:
     """Yield the targets of a ScrapeConfig, or those that the endpoints of a monitor pass as parameters."""
     endpoints = _listed(spec, "endpoints") + _listed(spec, "podMetricsEndpoints")
     for node in filter(_asks_for_probes, endpoints or [spec.node]):
-        yield from _or_problem(Target(name, node), _endpoint_targets(name, spec, node))
+        yield from _or_problem(RequestedProbe(name, node), _endpoint_targets(name, spec, node))
 
 
-def _endpoint_targets(name: str, spec: Section, endpoint: Node) -> Iterator[Target]:
+def _endpoint_targets(name: str, spec: Section, endpoint: Node) -> Iterator[RequestedProbe]:
     job = spec.wrap(endpoint)
     template = _operator_target(name, job)
     base = {"job": name, "__metrics_path__": job.text("path") or job.text("metricsPath"), **_parameter_labels(job)}
@@ -207,14 +211,14 @@ def _endpoint_targets(name: str, spec: Section, endpoint: Node) -> Iterator[Targ
         yield from _relabelled(job, template, labels, rules)
 
 
-def _helm_targets(monitor: Section) -> Iterator[Target]:
+def _helm_targets(monitor: Section) -> Iterator[RequestedProbe]:
     """Yield the targets in the values of the chart prometheus-blackbox-exporter."""
     defaults = monitor.section("defaults")
 
-    def read(node: Node) -> Iterator[Target]:
+    def read(node: Node) -> Iterator[RequestedProbe]:
         target = monitor.wrap(node)
         name, url = target.text("name"), target.text("url")
-        yield Target(
+        yield RequestedProbe(
             name,
             target.node,
             address=url,
@@ -226,15 +230,15 @@ def _helm_targets(monitor: Section) -> Iterator[Target]:
         )
 
     for node in _listed(monitor, "targets"):
-        yield from _or_problem(Target("serviceMonitor", node), read(node))
+        yield from _or_problem(RequestedProbe("serviceMonitor", node), read(node))
 
 
-def _operator_target(name: str, spec: Section) -> Target:
+def _operator_target(name: str, spec: Section) -> RequestedProbe:
     interval = spec.seconds("scrapeInterval") or spec.seconds("interval", OPERATOR_INTERVAL_SECONDS)
     timeout = spec.seconds("scrapeTimeout", DEFAULT_TIMEOUT_SECONDS)
-    return Target(name, spec.node, interval_seconds=interval, timeout_seconds=timeout)
+    return RequestedProbe(name, spec.node, interval_seconds=interval, timeout_seconds=timeout)
 
 
-def is_other_exporter(target: Target) -> bool:
+def is_other_exporter(target: RequestedProbe) -> bool:
     """Return True if the address suggests another exporter that also has a ``/probe`` path."""
     return not re.search(r"(?i)black-?box|:9115\b", target.exporter)

@@ -79,14 +79,14 @@ class Calendar(Mark):
     TIME_ZONE = auto()
 
 
-class Target(Mark):
+class FilePlace(Mark):
     """A text that says where files go, and is a folder unless it looks like something else."""
 
     BACKUPS = auto()
     REPORTS = auto()
 
 
-LIST_MARKS: frozenset[Mark] = frozenset({*ListOf, Target.REPORTS})
+LIST_MARKS: frozenset[Mark] = frozenset({*ListOf, FilePlace.REPORTS})
 
 Words = Annotated[tuple[Public, ...], ListOf.WORDS]
 Names = Annotated[tuple[Public, ...], ListOf.NAMES]

@@ -16,7 +16,7 @@ import msgspec
 ASSIGNMENT_PATH = "/v1/assignment"
 
 
-class Target(NamedTuple):
+class AssignedProbe(NamedTuple):
     """A check or a DynamoDB endpoint, and the service that its results count for, if any."""
 
     name: str
@@ -34,7 +34,7 @@ class Assignment(msgspec.Struct, frozen=True, kw_only=True):
     location: str
     digest: str
     settings: dict[str, Any]
-    targets: tuple[Target, ...] = ()
+    targets: tuple[AssignedProbe, ...] = ()
 
 
 class GatewayAddress(msgspec.Struct, frozen=True):

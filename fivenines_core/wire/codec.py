@@ -16,7 +16,7 @@ interval. Endpoints (with a bearer token in ``Authorization`` if one is configur
 * ``GET /v1/unobserved?start&end`` → list of :class:`UnobservedRow`.
 * ``GET /v1/health_spans?start&end`` → list of :class:`HealthSpan`.
 * ``GET /v1/failures?start&end&limit`` → list of :class:`FailureRow`, oldest first.
-* ``GET /v1/targets`` → list of :class:`~fivenines_core.wire.series.TargetState`.
+* ``GET /v1/targets`` → list of :class:`~fivenines_core.wire.series.ScrapeState`.
 
 Errors are ``{"error": code, "detail": text}``. The codes are those of :class:`collector.ingest.batch.RejectionReason`,
 ``bad_query`` and ``gone``.

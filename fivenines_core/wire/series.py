@@ -143,7 +143,7 @@ class Health:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TargetState:
+class ScrapeState:
     """The result of a server's last scrape. If the server did not respond, its health is unknown, not good.
 
     ``gauges`` holds the worst value of each of its :data:`DURABILITY_GAUGES`. It is empty for routers and for servers
@@ -209,7 +209,7 @@ class FeedEntry:
     readings: tuple[Reading, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
     health: tuple[Health, ...] = ()
-    targets: tuple[TargetState, ...] = field(default=())
+    targets: tuple[ScrapeState, ...] = field(default=())
     fates: tuple[RequestFate, ...] = ()
     excluded: tuple[Reading, ...] = ()
     cut_off: CutOff | None = None

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
-from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, TargetState
+from fivenines_core.wire.series import FeedEntry, Health, Reading, ScrapeState, Series
 
 START = 1_764_000_000.0
 ZONES = ("az1", "az2", "az3")
@@ -203,7 +203,7 @@ class World:
             for i, name in enumerate(names):
                 up = not any(s <= at < e and name.startswith(n) for s, e, n in self.down)
                 role = name.split("-")[1]
-                state = TargetState(target=name, zone=zone_of(name), role=role, up=up, at=START + at)
+                state = ScrapeState(target=name, zone=zone_of(name), role=role, up=up, at=START + at)
                 readings = tuple(self._counted(name, at, served)) if up else ()
                 yield at + 0.1 + i / 1000, self._entry(name, Vantage.SERVER, targets=(state,), readings=readings)
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from cfa.incidents.counter_inputs import Cause
 from cfa.incidents.incident import Incident
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 
 CAUSE_LINGER_SECONDS = 60.0
 """The time for which a closed incident still counts as a cause.
@@ -42,7 +42,7 @@ def _is_cause(incident: Incident, at: float) -> bool:
 
 def _tables_of(incident: Incident) -> tuple[str | None, ...]:
     """Return the tables or services whose failures an incident can explain; None stands for any."""
-    if incident.source is Source.CHECKS:
+    if incident.source is DetectorKind.CHECKS:
         return tuple(
             each.service
             for each in incident.affected

@@ -17,7 +17,7 @@ from cfa.detectors.counters.rowsets import sides
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.incidents.incident import Incident, once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.formatting import percent, time_of_day
@@ -77,7 +77,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     side: Side = "both" if alert.is_seen_by_both(counter_set) else "server" if is_server else "client"
     counts_text = f"{alert.bad} of {alert.attempts} requests failed" if is_server else "requests failed too"
     details = IncidentDetails(
-        source=Source.COUNTERS,
+        source=DetectorKind.COUNTERS,
         scope=alert.scope,
         category="availability" if context.limit_ms is None else "latency",
         finding=context.finding,

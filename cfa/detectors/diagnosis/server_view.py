@@ -22,7 +22,7 @@ import msgspec
 from fivenines_core.wire.incident import ServerAssessment, Side
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.observation import Outcome, Phase
-from fivenines_core.wire.series import FeedEntry, TargetState
+from fivenines_core.wire.series import FeedEntry, ScrapeState
 
 REMEMBERED_SECONDS = 60.0
 MIN_SERVER_FAILURES = 3
@@ -59,7 +59,7 @@ class ScrapedCounts:
 
 
 class _StoredState(TypedDict):
-    targets: list[TargetState]
+    targets: list[ScrapeState]
     counted: list[ScrapedCounts]
     heard_at: dict[str, Timestamp]
 
@@ -70,7 +70,7 @@ class ServersView:
     stored_type = _StoredState
 
     def __init__(self) -> None:
-        self.targets: dict[str, TargetState] = {}
+        self.targets: dict[str, ScrapeState] = {}
         self.recent_counts: deque[ScrapedCounts] = deque()
         self.last_seen_at: dict[str, float] = {}
 
@@ -146,7 +146,7 @@ class ServersView:
             views.append((sum(c.bad for c in selected), sum(c.bad + c.good for c in selected)))
         return max(views)
 
-    def _current_targets(self) -> list[TargetState]:
+    def _current_targets(self) -> list[ScrapeState]:
         """Return the latest state of each scrape target.
 
         A target's state is sent only when it changes. If request counts from the target arrived after its last state,
@@ -169,7 +169,7 @@ class ServersView:
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self.last_seen_at = state["heard_at"]
-        self.targets = {t.target: t for t in msgspec.convert(state["targets"], list[TargetState])}
+        self.targets = {t.target: t for t in msgspec.convert(state["targets"], list[ScrapeState])}
         self.recent_counts = deque(msgspec.convert(state["counted"], list[ScrapedCounts]))
 
 
@@ -200,7 +200,7 @@ def _fraction_in_phases(phases: Mapping[str | None, int], among: frozenset[str])
     return sum(n for phase, n in phases.items() if phase in among) / max(1, sum(phases.values()))
 
 
-def _is_target_in_scope(target: TargetState, scope: Mapping[str, str]) -> bool:
+def _is_target_in_scope(target: ScrapeState, scope: Mapping[str, str]) -> bool:
     """Return whether a server's health matters for ``scope``; the key ``from`` selects the routers of a zone."""
     if "from" in scope:
         return target.role == "router" and target.zone == scope["from"]

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from cfa.detectors.fleet.assessment import FleetAssessment, Problem
 from cfa.incidents.fleet_reasons import FleetReason
 from cfa.incidents.lifecycle import IncidentDetails
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.messages.locations import headline
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import BlastRadius, FailureExample
@@ -30,7 +30,7 @@ def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAs
     else:
         services = {service for check, service in assessment.unwatched(at).items() if check in checks}
     return IncidentDetails(
-        source=Source.LOCATIONS,
+        source=DetectorKind.LOCATIONS,
         scope={"observer_zone": locations[0]} if len(locations) == 1 else {"region": region},
         category="monitoring",
         finding="monitoring_blind" if services else "canaries_in_trouble",

@@ -25,7 +25,7 @@ from cfa.incidents.lifecycle import (
 )
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
@@ -179,7 +179,7 @@ class JobDetector:
             at=failure.at, host="", reason=failure.reason, endpoint=service, operation="", body=failure.output or None
         )
         return IncidentDetails(
-            source=Source.JOB,
+            source=DetectorKind.JOB,
             scope={"service": service},
             operations=("read",),
             side="server",

@@ -14,7 +14,7 @@ import msgspec
 from cfa.config import DurabilityConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import ServerAssessment, Severity
 from fivenines_core.wire.marks import Timestamp
@@ -143,7 +143,7 @@ class StalledArchiveDetector:
         began = [report.at - report.age for report in unhealthy]
         spent = max(report.spent for report in unhealthy)
         return IncidentDetails(
-            source=Source.RULE,
+            source=DetectorKind.RULE,
             scope=scope,
             category="durability",
             finding="durability",

@@ -3,7 +3,7 @@
 from cfa.detectors.rules.certificate_dates import CertificateDates
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
@@ -76,7 +76,7 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
             f"{warning.service} (check {name}, {warning.ends})" for name, warning in active.items()
         )
         return IncidentDetails(
-            source=Source.RULE,
+            source=DetectorKind.RULE,
             scope={"service": services[0]} if len(services) == 1 else {"region": self._region},
             operations=(),
             side="server",

@@ -7,7 +7,7 @@ from when the silence was noticed, so a replay gives the same incident.
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
 
@@ -30,7 +30,7 @@ def detect_silence(
         return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)
     details = IncidentDetails(
-        source=Source.RULE,
+        source=DetectorKind.RULE,
         scope={"region": region},
         category="monitoring",
         finding="monitoring_blind",

@@ -5,7 +5,7 @@ That is not an outage, but the service is unmonitored and a green console would 
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import join_names, time_of_day
 from fivenines_core.wire.observation import Level, OperationClass
 from fivenines_core.wire.own_faults import OUT_OF_FILES, OWN_FAULTS
@@ -59,7 +59,7 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
         clock = time_of_day(since)
         reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in active.items())
         return IncidentDetails(
-            source=Source.RULE,
+            source=DetectorKind.RULE,
             scope={"endpoint": next(iter(active))} if len(active) == 1 else {"region": self._region},
             category="monitoring",
             finding="monitoring_blind",

@@ -6,7 +6,7 @@ page, because the local region still serves its customers.
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.observation import Level, Outcome
@@ -53,7 +53,7 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
         service, *others = {service_of(table) for table in active}
         descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in active.items())
         return IncidentDetails(
-            source=Source.RULE,
+            source=DetectorKind.RULE,
             scope={"service": service} if service and not others else {"region": self._region},
             operations=(),
             side="server",

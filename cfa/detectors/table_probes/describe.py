@@ -20,7 +20,7 @@ from cfa.detectors.table_probes.scan import scope_mask
 from cfa.detectors.table_probes.service_summary import failure_headline, services_of
 from cfa.incidents.incident import once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import NO_NODE, SIDES, scope_of
 from cfa.statistics.impact import (
@@ -127,7 +127,7 @@ def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails
     )
     outcomes = context.request_outcomes.count_for(_failures_of(alert, context))
     return IncidentDetails(
-        source=Source.TABLE_PROBES,
+        source=DetectorKind.TABLE_PROBES,
         scope=scope,
         finding=classify_failure(_failure_breakdown(alert, outcomes), servers),
         fates=dict(sorted(outcomes.items(), key=lambda item: (-item[1], item[0]))),

@@ -22,7 +22,7 @@ from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, TargetState
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, ScrapeState
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 FRESH_SECONDS = 90.0
@@ -110,7 +110,7 @@ class TrafficDetector:
         """Return the failures of all services that go on, but are not on record yet."""
         return [outage for traffic in self._state.services.values() for outage in traffic.pending_outages()]
 
-    def _record_scrape(self, target: TargetState, at: float) -> ReadTime | None:
+    def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
         service = owner_of(target.target)
         source = _SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):

@@ -10,7 +10,7 @@ import typer
 from canary.kinds.kind import Kind
 from fivenines.commands.checking.check_results import CheckResult, format_steps
 from fivenines.commands.running.up import up
-from fivenines.commands.running.watch_targets import TIMEOUT, Target, configured_timeout, try_urls
+from fivenines.commands.running.watch_targets import TIMEOUT, TriedUrl, configured_timeout, try_urls
 from fivenines.commands.shared.flag_kinds import Duration, Recipients, duration_option, recipients_option
 from fivenines.commands.shared.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.shared.progress import spinner
@@ -110,7 +110,7 @@ def watch(
 def _write_targets(
     path: Path,
     config: Config,
-    targets: list[Target],
+    targets: list[TriedUrl],
     notify: list[dict[str, Any]],
     options: dict[str, str],
     version_header: str | None,
@@ -153,7 +153,7 @@ def _service_settings(
     return settings
 
 
-def _print_target(target: Target, version_header: str | None) -> None:
+def _print_target(target: TriedUrl, version_header: str | None) -> None:
     result = target.result
     if target.redirect and not result.passed:
         typer.echo("\n".join([*format_steps(target.redirect), "With follow: true:"]))
@@ -194,7 +194,7 @@ def _parse_notify(value: Recipients, mail_server: str | None) -> dict[str, Any]:
 
 
 def _new_checks(
-    targets: list[Target], config: Config, version_header: str | None, ca_file: Path | None
+    targets: list[TriedUrl], config: Config, version_header: str | None, ca_file: Path | None
 ) -> tuple[dict[str, list[Check]], list[str]]:
     """Return checks for the URLs that are not monitored yet, by service name, and the services of all the URLs."""
     known: list[tuple[str, Kind]] = [(check.service or check.name, check) for check in config.canary.checks]

@@ -27,7 +27,7 @@ TIMEOUT = "10s"
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class TriedUrl:
     """A URL that was tried, with the result at its first unhealthy address, or else at its first.
 
     ``redirect`` is the result without ``follow``, if that was a redirect.
@@ -50,13 +50,13 @@ def configured_timeout(config: Config, service: str) -> float | None:
     return within or (config.canary.deadline_seconds if "deadline_seconds" in config.canary.model_fields_set else None)
 
 
-async def try_urls(urls: list[str], name: str | None, config: Config, ca_file: Path | None = None) -> list[Target]:
+async def try_urls(urls: list[str], name: str | None, config: Config, ca_file: Path | None = None) -> list[TriedUrl]:
     """Probe each URL with the settings that it would have in ``config``. Raises ``ValueError`` if one is invalid."""
     candidates = [candidate_urls(typed) for typed in urls]
     return await asyncio.gather(*(_try_candidates(urls, name, config, ca_file) for urls in candidates))
 
 
-async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Config, ca_file: Path | None) -> Target:
+async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Config, ca_file: Path | None) -> TriedUrl:
     """Return the first URL at which a server responds, or else the first URL."""
     targets = []
     for url in urls:
@@ -70,7 +70,7 @@ async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Confi
     return targets[0]
 
 
-async def _try(url: str, service: str, config: Config, ca_file: Path | None, **settings: Any) -> Target:
+async def _try(url: str, service: str, config: Config, ca_file: Path | None, **settings: Any) -> TriedUrl:
     try:
         (own,) = parse(json.dumps({"services": {"new": [{"url": url, **settings}]}}), "").services["new"].checks
     except ConfigError as error:
@@ -84,7 +84,7 @@ async def _try(url: str, service: str, config: Config, ca_file: Path | None, **s
     result = next((result for result in results if not result.passed), results[0])
     if result.setup_problem:
         raise ValueError(f"{check.target}: {result.setup_problem}")
-    return Target(service, url, _settings(own, own.model_fields_set - {"name", *settings}), result)
+    return TriedUrl(service, url, _settings(own, own.model_fields_set - {"name", *settings}), result)
 
 
 def _settings(check: Kind, keys: set[str]) -> dict[str, Any]:

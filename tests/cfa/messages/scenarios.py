@@ -13,7 +13,7 @@ from cfa.incidents.notification import DeliveryBacklog, DrillDelivery, Notificat
 from cfa.messages.message import MessageContext
 from fivenines_core.wire.canary_report import UnusableCheck
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, Series, TargetState, Unobserved
+from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, ScrapeState, Series, Unobserved
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.fleet.story import FleetStory
@@ -210,7 +210,7 @@ def warnings() -> Scenarios:
 
     def stalled(at: float) -> dict:
         gauges = dict(zip(DURABILITY_GAUGES, (600 + at - START, 0.6), strict=True))
-        return {"targets": (TargetState(target="az1-node-2", zone="az1", role="node", up=True, at=at, gauges=gauges),)}
+        return {"targets": (ScrapeState(target="az1-node-2", zone="az1", role="node", up=True, at=at, gauges=gauges),)}
 
     yield "archive stalled", notified(entries_of(20, Vantage.SERVER, stalled))[0], context
 

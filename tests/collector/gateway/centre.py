@@ -14,7 +14,7 @@ from collector.gateway.boards import AssignmentBoard, Workload
 from collector.gateway.folder import GatewayFolder
 from collector.gateway.upstream import CollectorAddress
 from fivenines_core.wire import codec
-from fivenines_core.wire.assignment import Assignment, Target
+from fivenines_core.wire.assignment import AssignedProbe, Assignment
 from tests.ports import free_port
 
 
@@ -41,7 +41,10 @@ class Centre:
 
     def assign(self, name, *checks):
         """Publish a location's checks, each a service of its own, and the endpoint of the sample batches."""
-        targets = (*(Target(check, check, is_check=True) for check in checks), Target("standard", None, is_check=False))
+        targets = (
+            *(AssignedProbe(check, check, is_check=True) for check in checks),
+            AssignedProbe("standard", None, is_check=False),
+        )
         digest = "+".join(("digest", *checks))
         assignment = Assignment(location=name, digest=digest, settings={"checks": checks}, targets=targets)
         self.board.publish({**self.board.workloads, name: Workload(assignment, frozenset(checks))}, ("local",))

@@ -12,7 +12,7 @@ from collector.gateway.ownership import names_not_given, only_given, read_outlin
 from fivenines.config import parse
 from fivenines.config.assignments import assignment_for
 from fivenines_core.wire import codec
-from fivenines_core.wire.assignment import Target
+from fivenines_core.wire.assignment import AssignedProbe
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome
 from fivenines_core.wire.series import Reading, Unobserved
 from tests.collector.gateway.centre import Centre, until
@@ -78,7 +78,7 @@ def test_exactly_the_results_of_unassigned_checks_are_dropped(given, changes):
 
 
 def test_a_withdrawn_check_counts_for_as_long_as_its_results_may_arrive():
-    shop = Target("shop", "shop", is_check=True)
+    shop = AssignedProbe("shop", "shop", is_check=True)
     grants = Grants().reassigned({"az1": [shop]}, 1)
     assert grants.of("az1", 10 * GRACE_SECONDS)
     assert not grants.of("az2", 1)
@@ -140,6 +140,6 @@ async def test_a_check_that_the_other_gateway_of_a_pair_gave_counts(client, tmp_
             a.assign("az1", "new")
             await b.post(make_batch(readings=(reading("new"), reading("never"))), secret)
             a.assign("az1", "newer")
-            await until(lambda: Target("newer", "newer", is_check=True) in b.board.targets_of("az1"))
+            await until(lambda: AssignedProbe("newer", "newer", is_check=True) in b.board.targets_of("az1"))
         await b.post(make_batch(2, readings=(reading("newer"), reading("never"))), secret)
     assert await stored(client) == [["new"], ["newer"]]

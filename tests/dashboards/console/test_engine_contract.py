@@ -18,7 +18,7 @@ from fivenines.commands.display.views import incident_table, incident_text, rend
 from fivenines_core.wire import api_incidents, api_monitoring, api_reports, api_services
 from fivenines_core.wire.api_reading import read as read_as
 from fivenines_core.wire.api_status import Status
-from fivenines_core.wire.series import TargetState
+from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.troubles import Trouble, TroubleKind
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
@@ -60,7 +60,7 @@ def mismatches(written: inspect.Type, read: inspect.Type, path: str = "$") -> li
     ("written", "read"),
     [
         (Mute, api_monitoring.Mute),
-        (TargetState, api_monitoring.Target),
+        (ScrapeState, api_monitoring.Target),
         (Edition, api_reports.Report),
     ],
 )

@@ -16,7 +16,7 @@ from fivenines.embedded.config_files import destination_problems, malformed_sett
 from fivenines_core.io.schema_shape import shape_of, units_per_second
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import values_of
-from fivenines_core.model.input_kinds import Calendar, Duration, ListOf, Target
+from fivenines_core.model.input_kinds import Calendar, Duration, FilePlace, ListOf
 from fivenines_core.model.settings import Holds, marks_of
 from tests.fivenines.config.errors import problem
 
@@ -78,7 +78,7 @@ def warnings(text):
 
 
 def test_every_list_of_texts_has_a_kind():
-    known = {*ListOf, *FREE_TEXT, Calendar.HOURS, Target.REPORTS}
+    known = {*ListOf, *FREE_TEXT, Calendar.HOURS, FilePlace.REPORTS}
     unmarked = {
         shape.setting
         for path, shape in positions()
@@ -175,8 +175,8 @@ def test_a_key_with_a_unit_has_the_same_spellings():
         (Duration.RETENTION, ["13m"], ["13min", "400d", "600"]),
         (Calendar.TIME_OF_DAY, ["2:30", "5"], ["02:30", "2:30 am", "14:30", "10"]),
         (Calendar.TIME_ZONE, ["est", "Etc/GMT+2"], ["UTC", "CET"]),
-        (Target.BACKUPS, ["/a, /b", "me@nas:/backups"], ["backups", "/my backups", "s3://b/x"]),
-        (Target.REPORTS, ["platform", "a@x.org, ./r, platform", "./r a@x.org"], ["./platform", "a@x.org, ./r"]),
+        (FilePlace.BACKUPS, ["/a, /b", "me@nas:/backups"], ["backups", "/my backups", "s3://b/x"]),
+        (FilePlace.REPORTS, ["platform", "a@x.org, ./r, platform", "./r a@x.org"], ["./platform", "a@x.org, ./r"]),
         (ListOf.NAMES, ["on-call admins, ops"], ["(store)", "[::1]", "on-call", "api/GET orders"]),
     ],
 )

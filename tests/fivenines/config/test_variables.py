@@ -7,7 +7,7 @@ import pytest
 
 from fivenines.config import Config, ConfigError, load, parse
 from fivenines.config.origin import Purpose
-from fivenines.config.source import Source
+from fivenines.config.source import MergedFiles
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, VARIABLES, read_resolved, save
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.schema_shape import shape_of
@@ -130,7 +130,9 @@ def test_a_value_that_could_be_secret_is_masked_where_a_service_repeats_it(env, 
 
 def test_a_password_in_a_url_is_escaped_and_masked(env):
     env(PASSWORD="a/b#c@d")
-    source = Source("services:\n  db: postgres://me:${PASSWORD}@db.example/\n", "f.yaml", Purpose(), shape_of(Config))
+    source = MergedFiles(
+        "services:\n  db: postgres://me:${PASSWORD}@db.example/\n", "f.yaml", Purpose(), shape_of(Config)
+    )
     assert source.tree.get("services", "db").text() == "postgres://me:a%2Fb%23c%40d@db.example/"
     assert without_secrets("wrong: a/b#c@d") == "wrong: ***"
 

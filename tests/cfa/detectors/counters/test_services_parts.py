@@ -10,7 +10,7 @@ from cfa.detectors.counters.views import table_view
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.silence import Mute
-from cfa.incidents.source import Source
+from cfa.incidents.source import DetectorKind
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.model.inventory import Inventory, MonitoredService
@@ -79,7 +79,9 @@ class Region:
                 events += self.evaluator.step(
                     FeedEntry(**reporter, cursor=1, received_at=self.at, readings=tuple(readings))
                 )
-        return [event for event in events if event.incident.source is Source.COUNTERS and event.reason != "figures"]
+        return [
+            event for event in events if event.incident.source is DetectorKind.COUNTERS and event.reason != "figures"
+        ]
 
     def silence(self, **scope: str) -> None:
         """Silence a scope for an hour."""

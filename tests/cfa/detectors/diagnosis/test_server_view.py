@@ -5,7 +5,7 @@ import pytest
 from cfa.detectors.diagnosis.server_view import ServersView, side_of
 from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
+from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 
 T = 1_764_000_000.0
 
@@ -31,7 +31,7 @@ def scrape(at: float, router: str, *, up: bool = True, bad: int = 0, good: int =
         zone=zone,
         vantage=Vantage.SERVER,
         readings=(Reading(series=series, at=int(T + at), counts=counts),) if up else (),
-        targets=(TargetState(target=router, zone=zone, role="router", up=up, at=T + at),),
+        targets=(ScrapeState(target=router, zone=zone, role="router", up=up, at=T + at),),
     )
 
 

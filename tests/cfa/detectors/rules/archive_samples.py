@@ -2,7 +2,7 @@
 
 from cfa.detectors.rules.archive import AGE, BUDGET
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import FeedEntry, TargetState
+from fivenines_core.wire.series import FeedEntry, ScrapeState
 
 
 def archive_entry(at, **nodes):
@@ -15,7 +15,7 @@ def archive_entry(at, **nodes):
         zone, number = name.split("_")
         age, spent = gauges if isinstance(gauges, tuple) else (gauges, 0.01)
         targets.append(
-            TargetState(
+            ScrapeState(
                 target=f"{zone}-node-{number}", zone=zone, role="node", up=True, at=at, gauges={AGE: age, BUDGET: spent}
             )
         )

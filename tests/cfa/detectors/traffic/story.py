@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from cfa.statistics.spans import worst_of
 from cfa.uptime.charged_once import charged_once
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
+from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
 
@@ -64,7 +64,7 @@ class TrafficStory(Story):
         role, vantage = ROLES[source]
         is_read = source not in self.unreadable
         if self.second % 10 == 0:
-            state = TargetState(target=f"{service}/{source}", zone="", role=role, up=is_read, at=START + self.second)
+            state = ScrapeState(target=f"{service}/{source}", zone="", role=role, up=is_read, at=START + self.second)
             self._under_way[self.second].append({"vantage": Vantage.SERVER, "targets": (state,)})
         if not is_read:
             return
