@@ -86,7 +86,7 @@ class ServiceTraffic(msgspec.Struct):
         charged = [source.outage for name, source in self.sources.items() if name in service.uptime_from]
         current = self._current_sources()
         allowed = _allowed(service)
-        working = {name for name, each in current.items() if each.failures.keys() == each.recovered_services(allowed)}
+        working = {name for name, each in current.items() if each.failures.keys() == each.recovered_parts(allowed)}
         return TrafficReport(
             failures=tuple(failures),
             parts=tuple(sorted(parts)),

@@ -123,7 +123,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         last_failing = failure.counted.last_failing
         return any(self.hosts.is_missing_after(host, last_failing) for host in self.places.failing_hosts)
 
-    def recovered_services(self, allowed: float) -> set[str]:
+    def recovered_parts(self, allowed: float) -> set[str]:
         """Return the parts with an open failure whose counts show that it is over."""
         failures = self.failures
         recovered = {name for name, failure in failures.items() if failure.has_recovered(allowed)}
@@ -133,7 +133,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
         """Return the parts whose failure is over, each with the reason."""
-        recovered = self.recovered_services(allowed)
+        recovered = self.recovered_parts(allowed)
         # A host that went silent while it failed may be dead, or may still fail its requests.
         is_confirmed = all(host in self.hosts.reported_at for host in self.places.failing_hosts)
         reasons = {}
