@@ -17,6 +17,7 @@ from tests.promises.outage_stack import ping
 from tests.promises.services_stack import BACKUP, ServicesStack
 from tests.promises.store_stack import SERVERS, StoreStack
 from tests.promises.support import TIMEOUT_SECONDS
+from tests.promises.tenants_stack import PAGE
 
 Section = dict[str, list[str]]
 """A section of a record: the entries of each source, such as the fields of each route."""
@@ -326,6 +327,33 @@ async def observe_teams(stack: ServicesStack, observations: Observations, facts:
         observations.sample("teams command fields", TEAMS_COMMANDS, command_fields),
         observations.sample("teams metrics", ["cfa"], lambda server: _metrics(stack, server)),
         observations.sample("teams metric labels", ["cfa"], lambda server: _metric_labels(stack, server)),
+    )
+
+
+TENANTS_REQUESTS = (
+    *(f"cfa GET {path}" for path in (
+        "/v1/services/files", "/v1/services/files/parts", "/v1/services/files/part?part=birch", "/v1/incidents/{api}",
+        "/v1/incidents/{files}", f"/v1/status-page?page={PAGE}", "/v1/status-pages", "/v1/subscribers",
+        "/v1/status-pages/for-update?incident={api}&to=api/acme", "/v1/status-pages/for-notice?service=api",
+    )),
+    f"console GET /status/for/{PAGE}/summary.json",
+)  # fmt: skip
+TENANTS_COMMANDS = ("status files", "status files/birch", "subscribers")
+
+
+async def observe_tenants(stack: ServicesStack, observations: Observations, ids: dict[str, str]) -> None:
+    """Observe what only the tenants' state folder has: parts, two sources, a customer's page and its subscriber."""
+
+    async def command_fields(command: str) -> set[str]:
+        return set(field_paths(await stack.run(command)))
+
+    await asyncio.gather(
+        observations.sample(
+            "tenants response fields", TENANTS_REQUESTS, lambda source: _response_fields(stack, source, **ids)
+        ),
+        observations.sample("tenants command fields", TENANTS_COMMANDS, command_fields),
+        observations.sample("tenants metrics", ["cfa"], lambda server: _metrics(stack, server)),
+        observations.sample("tenants metric labels", ["cfa"], lambda server: _metric_labels(stack, server)),
     )
 
 

@@ -14,6 +14,7 @@ DOWNTIME = {
     "85ce5e7f-services": {"books": 0, "music": 4, "shop": 56},
     "85ce5e7f-outage": {"blog": 71, "books": 17, "music": 52, "shop": 71, "wiki": 0},
     "85ce5e7f-teams": {"billing": 93, "blog": 9, "books": 22, "forum": 0, "music": 0, "shop": 62, "wiki": 42},
+    "86820ba9-tenants": {"api": 14.5, "files": 23.4, "search": 0.04},
 }
 """Each service's seconds of downtime until the release stopped."""
 SPREAD = {("bb358b5-state", "shop"): (50, 250), ("5dc1857-services", "shop"): (51, 58)}

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import copy
 import fcntl
 import json
 import os
@@ -18,12 +19,37 @@ RECORDS: dict[str, dict[str, Any]] = {
     path.stem: json.loads(path.read_text(encoding="utf-8")) for path in sorted(HERE.glob("*.json"))
 }
 """The recorded interface of each release, by its commit."""
+BORROWED_FOLDERS = {"86820ba9": "85ce5e7f"}
+"""Releases whose interface was observed on an earlier release's folders `services`, `outage` and `teams`.
+
+Each folder costs the tests a run of `fivenines up`. This way, one run checks the records of both releases.
+"""
 TIMEOUT_SECONDS = 120.0
 
 
 def releases_with(section: str) -> list[str]:
     """Return the releases whose record has this section. Older records have fewer sections."""
     return [release for release, record in RECORDS.items() if section in record]
+
+
+def releases_with_folder(kind: str) -> list[str]:
+    """Return the releases that wrote a state folder of this kind, such as `teams`."""
+    return [release for release in RECORDS if (FIXTURES / f"{release}-{kind}.tar.xz").exists()]
+
+
+def record_for_folders_of(release: str) -> dict[str, Any]:
+    """Return the release's record, with the entries that later releases showed on its state folders."""
+    record = copy.deepcopy(RECORDS[release])
+    borrowers = [borrower for borrower, lender in BORROWED_FOLDERS.items() if lender == release]
+    for borrower in borrowers:
+        for section in filter(_is_observed_on_borrowed_folder, RECORDS[borrower]):
+            for source, entries in RECORDS[borrower][section].items():
+                record[section].setdefault(source, []).extend(entries)
+    return record
+
+
+def _is_observed_on_borrowed_folder(section: str) -> bool:
+    return section in ("alerts", "command fields") or section.startswith(("services ", "outage ", "teams "))
 
 
 def environment_at(at: float) -> dict[str, str]:

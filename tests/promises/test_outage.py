@@ -17,11 +17,17 @@ from tests.promises.observation import Observations, observe_job_page, observe_o
 from tests.promises.outage_stack import DOWN, outage_stack, ping, read_outage_facts, reopen_outage
 from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
-from tests.promises.support import RECORDS, incident_fields, only_recorded_fields, poll, releases_with
+from tests.promises.support import (
+    incident_fields,
+    only_recorded_fields,
+    poll,
+    record_for_folders_of,
+    releases_with_folder,
+)
 
 pytestmark = pytest.mark.slow
 
-RELEASES = releases_with("outage alerts")
+RELEASES = releases_with_folder("outage")
 SETTLE_SECONDS = 6.0
 """Twice the services' `page_after`."""
 OPEN = ("shop and blog", "music", "nightly")
@@ -57,7 +63,7 @@ async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the folders while the outages continue, end them, and then let another job fail."""
-    record = RECORDS[release]
+    record = record_for_folders_of(release)
     observations = Observations([record])
     async with reopen_outage(folder, release) as (stack, before):
         settled_at = stack.now() + SETTLE_SECONDS

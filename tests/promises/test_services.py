@@ -14,7 +14,7 @@ import pytest
 from tests.promises.observation import Observations, observe_services
 from tests.promises.past_uptime import assert_past_uptime, is_estimated
 from tests.promises.services_stack import ledger_counts, read_facts, reopen_services
-from tests.promises.support import RECORDS, only_recorded_fields, releases_with
+from tests.promises.support import only_recorded_fields, record_for_folders_of, releases_with_folder
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +45,7 @@ class Upgrade:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the state folder, read the facts, and then use the stack."""
-    record = RECORDS[release]
+    record = record_for_folders_of(release)
     async with reopen_services(folder, release) as (stack, before):
         incident = before["incident"]["id"]
         await stack.wait_for_probes("shop", stack.now() + SETTLE_SECONDS)
@@ -61,7 +61,7 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     return upgrade
 
 
-@pytest.fixture(scope="module", params=releases_with("alerts"))
+@pytest.fixture(scope="module", params=releases_with_folder("services"))
 def upgrade(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Upgrade:
     return asyncio.run(run_upgrade(tmp_path_factory.mktemp("upgrade"), request.param))
 

@@ -15,12 +15,18 @@ import pytest
 from tests.promises.messages import Message, about_pages, action_of, incident_of, select, webhook_alerts
 from tests.promises.observation import Observations, observe_teams
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
-from tests.promises.support import RECORDS, incident_fields, only_recorded_fields, poll, releases_with
+from tests.promises.support import (
+    incident_fields,
+    only_recorded_fields,
+    poll,
+    record_for_folders_of,
+    releases_with_folder,
+)
 from tests.promises.teams_stack import DOWN, read_table, read_teams_facts, reopen_teams, sign_in, teams_stack
 
 pytestmark = pytest.mark.slow
 
-RELEASES = releases_with("teams response fields")
+RELEASES = releases_with_folder("teams")
 SETTLE_SECONDS = 22.0
 """Counters are evaluated every ten seconds, so this covers two evaluations."""
 PAGED = {
@@ -115,7 +121,7 @@ async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the folder while the outages continue, use the console, and then end the outages."""
-    record = RECORDS[release]
+    record = record_for_folders_of(release)
     observations = Observations([record])
     async with reopen_teams(folder, release) as (stack, before):
         upgrade = Upgrade(folder, before)
