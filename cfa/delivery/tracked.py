@@ -50,9 +50,8 @@ class TrackedIncident:
         # A scope holds the failing address under the key "router".
         places = [*affected.checks, affected.scope.get("zone", ""), affected.scope.get("router", "")]
         # Traffic that only confirms an outage of the checks is no news.
-        if affected.traffic and (
-            not affected.checks or affected.traffic.since > (affected.since or NEVER) + CATCHING_UP_SECONDS
-        ):
+        late_from = (affected.since or NEVER) + CATCHING_UP_SECONDS
+        if affected.traffic and (not affected.checks or affected.traffic.since > late_from):
             places += [*affected.traffic_sources, affected.scope.get("table", "")]
         places += affected.further_parts
         return " ".join(places)

@@ -1,7 +1,7 @@
 """Build the detail view of one service: recent probe results, and availability by check, zone and address (pure).
 
-A *part* is a piece of the service with counts of its own, either from probes or from request counters. Its
-``vantage`` says who counted: ``canary``, ``server`` or ``customer``.
+The view has a *line* for each check, zone, address or route with counts of its own; the API calls them ``parts``. A
+line's ``vantage`` says who counted: ``canary``, ``server`` or ``customer``.
 
 A service is identified by its ``number`` in the catalogue, which also maps the evaluator's indexes to services. A
 *scope* (or ``node``) is something whose probes are counted, such as a zone or an endpoint; the ``cube`` lists all
@@ -52,7 +52,7 @@ def service_detail(
 ) -> ServiceDetail:
     """Return the body of ``GET /v1/services/NAME``.
 
-    Of the parts with request counters, only the worst ``limit`` are listed. ``blips`` are the service's outages
+    Of the lines with request counters, only the worst ``limit`` are listed. ``blips`` are the service's outages
     that ended too soon to page.
     """
     row = board.row(number)  # the service's entry in the list of services, which the detail view extends
@@ -61,10 +61,10 @@ def service_detail(
     allowed_failure_ratio = 1 - row.objective
     matrix = evaluator.statistics.matrix.view(board.at, allowed_failure_ratio, cells)
     subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
-    parts = [*_probed_parts(evaluator, catalogue, number), *_counted_parts(evaluator, subjects, limit)]
+    lines = [*_probed_lines(evaluator, catalogue, number), *_counted_lines(evaluator, subjects, limit)]
     # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
-    current_parts = [each for each in parts if f"endpoint={each.scope.get('endpoint')}" not in removed]
+    current_lines = [each for each in lines if f"endpoint={each.scope.get('endpoint')}" not in removed]
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
     counts_by_window = board.counts[:, number]
     return ServiceDetail(
@@ -72,7 +72,7 @@ def service_detail(
         at=board.at,
         windows=windows_view(counts_by_window),
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
-        parts=current_parts,
+        parts=current_lines,
         parts_omitted=len(subjects) - len(subjects[:limit]),
         zones=list(zones),
         checks=list(_checks(evaluator, row.name, board.at)),
@@ -153,7 +153,7 @@ def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) 
     return sorted(own_scopes, key=lambda scope_number: cube.nodes[scope_number])
 
 
-def _probed_parts(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
+def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
     """Yield the service's own probed endpoints, addresses, tables and zones."""
     # The store is the catch-all service for database tables.
     is_store = catalogue.numbers.get(catalogue.store) == number
@@ -172,8 +172,8 @@ def _probed_parts(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
         yield ServiceComponent(scope=scope, vantage="canary", windows=windows_view(counts))
 
 
-def _counted_parts(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[ServiceComponent]:
-    """Yield a part for each subject. With a ``limit``, only that many are yielded: those with most failures."""
+def _counted_lines(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[ServiceComponent]:
+    """Yield a line for each subject. With a ``limit``, only that many are yielded: those with most failures."""
     if evaluator.counters is None:
         return
     table_index = evaluator.counters.counter_set.table_index

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 TIMEOUT_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
-MAX_COMPONENTS = 24
+MAX_PARTS = 24
 """A service may have thousands of tenants, which no screen can list."""
 
 
@@ -131,9 +131,7 @@ class AlarmEngineClient:
 
     def service(self, name: str) -> ServiceDetail:
         """Return a service with its worst components; raise :class:`RequestRejected` if there is none of that name."""
-        return read(
-            self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}?limit={MAX_COMPONENTS}"), ServiceDetail
-        )
+        return read(self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}?limit={MAX_PARTS}"), ServiceDetail)
 
     def service_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""

@@ -60,13 +60,14 @@ async def check_counters(
 async def _check_server(
     counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession, slow_ms: float | None
 ) -> CounterCheckResult:
-    name, components = target.name, ServiceParts(counters)
-    server = (PrometheusSurvey if counters.source == "prometheus" else ServiceReader)(counters, target, components)
+    name = target.name
+    parts = ServiceParts(counters)
+    reader = (PrometheusSurvey if counters.source == "prometheus" else ServiceReader)(counters, target, parts)
     try:
-        text, _ = await fetch(server, session)
+        text, _ = await fetch(reader, session)
         is_page = counters.source == "page"
-        parsed = await read_confirmed(server, text, time(), session) if is_page else server.read(text, time())
-        durations, duration_problem = _check_histogram(counters, server, text, slow_ms)
+        parsed = await read_confirmed(reader, text, time(), session) if is_page else reader.read(text, time())
+        durations, duration_problem = _check_histogram(counters, reader, text, slow_ms)
     except ScrapeError as failure:
         return CounterCheckResult(
             name, counters.total, f"{failure.problem}: {failure}".removesuffix(": "), failure.problem
@@ -85,26 +86,26 @@ async def _check_server(
             parsed.problem,
         )
     if parsed.problem:
-        labels = ", ".join(server.labels(text)) or "none"
+        labels = ", ".join(reader.labels(text)) or "none"
         return CounterCheckResult(
             name, counters.total, f"the counter has no label {parsed.detail}; it has {labels}", parsed.problem
         )
     if duration_problem:
         return CounterCheckResult(name, counters.total, durations, duration_problem)
-    totals = format_totals([item for counts in server.total(text).values() for item in counts.items()])
-    requests = ", ".join(filter(None, (components.description, *totals)))
+    totals = format_totals([item for counts in reader.total(text).values() for item in counts.items()])
+    requests = ", ".join(filter(None, (parts.description, *totals)))
     return CounterCheckResult(name, counters.total, "; ".join(filter(None, (requests, durations))))
 
 
 def _check_histogram(
-    counters: ServiceCounters, server: ServiceReader, text: str, slow_ms: float | None
+    counters: ServiceCounters, reader: ServiceReader, text: str, slow_ms: float | None
 ) -> tuple[str, str]:
     """Return a description of the duration histogram or of its problem, and the problem's code or ""."""
-    if not counters.duration or not server.labels(text):
+    if not counters.duration or not reader.labels(text):
         return "", ""
-    if not (buckets := server.buckets(text)):
+    if not (buckets := reader.buckets(text)):
         return f"there is no histogram {counters.duration}", "no_such_histogram"
-    if missing := server.missing_labels(buckets):
+    if missing := reader.missing_labels(buckets):
         remedy = "add the label, or remove duration"
         return f"the histogram {counters.duration} has no label {', '.join(missing)}; {remedy}", "no_such_label"
     bounds = sorted(set(map(bound_of, buckets)) - {inf})
