@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import time
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -263,7 +264,8 @@ async def test_a_response_that_is_not_http_is_malformed() -> None:
     async def garbage(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
         writer.write(b"SSH-2.0-nothing\r\n\r\n")
-        await writer.drain()
+        with closing(writer):
+            await reader.read()
 
     async with bench() as world:
         server = await asyncio.start_server(garbage, "127.77.4.8", 0)

@@ -61,15 +61,13 @@ class Site:
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """One connection."""
         self.connections += 1
-        try:
+        with contextlib.closing(writer), contextlib.suppress(asyncio.IncompleteReadError, OSError):
             while True:
                 self.requests.append(await read_request(reader))
                 lines = "".join(f"{name}: {value}\r\n" for name, value in self.headers.items())
                 head = f"HTTP/1.1 {self.status} X\r\n{lines}Content-Length: {len(self.body)}\r\n\r\n"
                 writer.write(head.encode() + self.body)
                 await writer.drain()
-        except (asyncio.IncompleteReadError, OSError):
-            writer.close()
 
 
 @contextlib.asynccontextmanager
@@ -91,14 +89,13 @@ async def tcp_server(
     received: list[bytes] = []
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(OSError):
+        with contextlib.closing(writer), contextlib.suppress(OSError):
             writer.write(greeting)
             if answer:
                 received.append(await reader.read(1000))
                 writer.write(answer)
             if hold:
                 await reader.read()
-        writer.close()
 
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
     try:

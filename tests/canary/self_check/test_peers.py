@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from contextlib import closing
 
 import pytest
 from pydantic import ValidationError
@@ -60,6 +61,8 @@ async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.Monkey
         await reader.readuntil(b"\r\n\r\n")
         body = b'{"at": %f}' % (time.time() - 60)
         writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+        with closing(writer):
+            await reader.read()
 
     monkeypatch.setattr("canary.self_check.selfcheck.machine_addresses", look_up)
     monkeypatch.setattr("canary.self_check.selfcheck.ECHO_TIMEOUT_SECONDS", 30.0)

@@ -116,7 +116,13 @@ class Company(Site):
     def _build_leader(self, build, config, database, ports):
         database.track_changes()
         database.become_primary(1)
-        return build(config, database, ports, _Leader(config, database, None, build_access(config)))
+        return build(config, database, ports, self._pair_member(_Leader, config, database))
+
+    def _pair_member(self, kind, config, database):
+        """A member closes its lease at the end of its ``run``, which these tests do not call."""
+        member = kind(config, database, None, build_access(config))
+        self._engine_stack.push_async_callback(member._lease.close)
+        return member
 
     async def take_over(self):
         """Let a standby copy the database over HTTP, and go on with nothing but that copy."""
@@ -139,7 +145,7 @@ class Company(Site):
         """Serve the standby's application in place of the active engine's, and return it."""
         await self._engine_stack.aclose()
         self.database = self._engine_stack.enter_context(EngineDatabase(self.folder / "cfa.sqlite"))
-        app = PairMember(self.config, self.database, None, build_access(self.config))._build_standby_app()
+        app = self._pair_member(PairMember, self.config, self.database)._build_standby_app()
         await self._engine_stack.enter_async_context(listening(app, "127.0.0.1", self.config.port))
         return app
 

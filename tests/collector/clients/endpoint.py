@@ -49,7 +49,7 @@ class Endpoint:
         server.close()
 
     async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(asyncio.IncompleteReadError, ConnectionError):
+        with contextlib.closing(writer), contextlib.suppress(asyncio.IncompleteReadError, ConnectionError):
             while True:
                 head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").lower()
                 length = int(head.partition("content-length:")[2].partition("\r\n")[0])
@@ -72,7 +72,6 @@ class Endpoint:
                     f"HTTP/1.1 {status} X\r\nContent-Type: application/x-amz-json-1.0\r\nContent-Length: {len(data)}"
                 )
                 writer.write(f"{headers}\r\nx-amzn-RequestId: r-{self._requests}\r\n\r\n".encode() + data)
-        writer.close()
 
 
 @contextlib.contextmanager
