@@ -27,9 +27,9 @@ install: .venv/run.ok  ## install fivenines into .venv, with the tested versions
 up: .venv/run.ok  ## start everything on this machine; Ctrl-C stops it
 	@exec $(BIN)/fivenines up
 
-# More workers than cores: nearly half of the tests' time is spent waiting for sockets, disks and processes.
+# Only two workers, because each imports and collects everything again. On a larger machine, try ARGS="-n 4".
 test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs only Python
-	@$(PYTEST) $(UNLESS_HUNG) -n 4 --dist worksteal -m "not slow and not proof" $(ARGS)
+	@$(PYTEST) $(UNLESS_HUNG) -n 2 --dist worksteal -m "not slow and not proof" $(ARGS)
 
 SLOW ?= slow and not proof
 test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack

@@ -16,7 +16,7 @@ from tests.proof_parts import PARTS, SIMULATED, names_part
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
 
 MAX_FAST_CPU_SECONDS = 10.0
-"""Twenty times the guideline for a fast test: a slow machine and a worker's first imports must not reach it."""
+"""A hundred times the guideline for a fast test: a slow machine and a worker's first imports must not reach it."""
 
 # A machine may stand still for longer than Hypothesis allows an example, or its making, to last: that is no fault of the code.
 settings.register_profile(

@@ -16,6 +16,7 @@ OWNERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pattern", "owner"), OWNERS.items(), ids=list(OWNERS.values()))
 def test_only_the_policy_modules_configure_connections(pattern: str, owner: str) -> None:
     copies = [

@@ -228,6 +228,7 @@ def test_the_commands_that_people_script_all_exist() -> None:
     assert {f"fivenines {name}" for name in wanted} <= set(COMMANDS)
 
 
+@pytest.mark.slow
 def test_the_checked_in_schema_is_the_models_schema() -> None:
     """docs/fivenines.schema.json is what `fivenines config schema` prints."""
     stored = json.loads((ROOT / "docs" / "fivenines.schema.json").read_text(encoding="utf-8"))

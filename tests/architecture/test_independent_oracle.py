@@ -4,6 +4,8 @@ import ast
 import sys
 from pathlib import Path
 
+import pytest
+
 WORLDS = Path(__file__).resolve().parents[1] / "worlds"
 
 
@@ -25,6 +27,7 @@ def test_the_oracle_imports_nothing_of_fivenines() -> None:
     assert outside <= sys.stdlib_module_names
 
 
+@pytest.mark.slow
 def test_one_module_of_the_worlds_touches_the_alarm_engine() -> None:
     """The worlds then run on any engine that keeps that module's few entry points."""
     touching = [

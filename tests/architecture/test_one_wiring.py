@@ -18,6 +18,7 @@ BUILT_BY = {
 """Classes that the simulation gets from the named function, and never makes by itself."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUILT_BY)
 def test_the_simulation_wires_no_component_by_itself(name: str) -> None:
     """A component that it wired by hand could differ from the deployed one."""

@@ -20,6 +20,7 @@ def files_matching(pattern: re.Pattern[str], *names: str) -> list[str]:
     return [str(path.relative_to(ROOT)) for path in texts if pattern.search(path.read_text(errors="replace"))]
 
 
+@pytest.mark.slow
 def test_nothing_says_to_install_fivenines_from_pypi() -> None:
     """It is not there, so anybody could register the name."""
     assert files_matching(FROM_PYPI, *PACKAGES, "docs", "deploy", "README.md", "CHANGELOG.md", "fivenines.yaml") == []
@@ -42,6 +43,7 @@ def test_an_installation_from_pypi_is_recognised(line: str, is_from_pypi: bool) 
     assert bool(FROM_PYPI.search(line)) is is_from_pypi
 
 
+@pytest.mark.slow
 def test_only_one_module_syncs_files() -> None:
     """On macOS, fdatasync is missing and fsync is not enough. The bundled store has its own disk layer."""
     owner, packages = ["fivenines_core/io/durable_files.py"], [name for name in PACKAGES if name != "cluster"]
@@ -49,6 +51,7 @@ def test_only_one_module_syncs_files() -> None:
     assert files_matching(re.compile(r"os\.fsync|mkstemp"), *packages) == owner
 
 
+@pytest.mark.slow
 def test_child_processes_do_not_import_from_the_current_folder() -> None:
     """Without -P, a user's collector.py would replace our package."""
     assert files_matching(re.compile(r'(?<!"-P", )"-m", '), *PACKAGES) == []

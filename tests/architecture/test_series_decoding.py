@@ -33,6 +33,7 @@ def test_decoding_is_recognised(code):
     assert decodes(ast.parse(code, mode="eval").body)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", PACKAGES)
 def test_no_other_module_decodes_a_series(package):
     found = [

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from tests.architecture.source_tree import PACKAGES, ROOT
 
 TESTS = ROOT / "tests"
@@ -21,10 +23,12 @@ def find_imports(pattern, *folders):
     ]
 
 
+@pytest.mark.slow
 def test_no_module_imports_a_test_file():
     assert not find_imports(r"\btest_", "tests", "benchmarks", "tools"), "move the shared code to a support module"
 
 
+@pytest.mark.slow
 def test_only_the_tests_of_benchmarks_import_benchmarks():
     importers = {path for path, _ in find_imports(r"^benchmarks", "tests") if path.parent != TESTS / "benchmarks"}
     assert not importers, "move the shared code to a support module under tests/"

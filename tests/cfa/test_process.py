@@ -71,6 +71,7 @@ async def test_tables_are_shown_without_a_feed_of_columns(tmp_path: Path) -> Non
             assert (await get(config, "/v1/tables/nobody"))[0] == 404
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hole", ["silent", "refused"])
 async def test_a_hanging_webhook_delays_no_other_destination(tmp_path: Path, hole: str) -> None:
     """Twenty pages reach the other webhook and the log as soon as without it."""

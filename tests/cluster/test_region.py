@@ -41,6 +41,7 @@ async def test_writes_resume_when_a_zone_dies_and_it_catches_up_on_return(region
             await asyncio.sleep(0.05)
 
 
+@pytest.mark.slow
 async def test_eventual_reads_do_not_notice_a_dead_zone(region):
     """An eventual read is answered by another zone at once, in the dead zone's absence."""
     expected = await written(region, 9)
@@ -52,6 +53,7 @@ async def test_eventual_reads_do_not_notice_a_dead_zone(region):
         assert waited() < 0.2
 
 
+@pytest.mark.slow
 async def test_error_names_the_dead_leader(make_region):
     """While a partition has no leader the error carries the node that led it, promptly."""
     # A lease that outlasts the router's search by far: nobody can succeed the dead leader meanwhile.
@@ -82,6 +84,7 @@ async def test_whole_region_restarts_from_disk(region):
     assert await all_read(region, expected, zone="az3")
 
 
+@pytest.mark.slow
 async def test_tables_are_created_and_deleted(region):
     """A table made through one zone can be written at once in another, and is gone after its deletion."""
     made = await region.table()
@@ -101,6 +104,7 @@ async def test_tables_are_created_and_deleted(region):
     assert await region.store("az1").table("new") is None
 
 
+@pytest.mark.slow
 async def test_hot_key_keeps_its_order(region):
     """Concurrent writes of one key are made one after the other, and all are acknowledged."""
     await asyncio.gather(*(region.put("hot", str(n), zone=f"az{n % 3 + 1}") for n in range(30)))
@@ -137,6 +141,7 @@ async def test_a_zone_that_was_away_too_long_gets_a_snapshot(make_region, monkey
     assert await all_read(region, before | after, zone="az2")
 
 
+@pytest.mark.slow
 async def test_eventual_reads_are_fresh_in_a_healthy_region(region):
     """What was written is seen by eventual reads everywhere within a few milliseconds, not at the next heartbeat."""
     lags = []

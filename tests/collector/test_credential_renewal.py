@@ -63,6 +63,7 @@ def test_a_secret_survives_half_a_renewal(tmp_path: Path) -> None:
     assert read_secret(file) == "second"
 
 
+@pytest.mark.slow
 async def test_a_client_uses_the_current_certificates(config_of: Configure, tmp_path: Path) -> None:
     """One session outlives both its own certificate and the collector's authority."""
     files = [tmp_path / name for name in ("ca.pem", "own.crt", "own.key", "its.crt", "its.key")]
@@ -100,6 +101,7 @@ async def test_a_changed_token_applies_at_once(config_of: Configure, tmp_path: P
         assert (await client.get("/v1/targets", headers={"Authorization": "Bearer new reader"}))[0] == 200
 
 
+@pytest.mark.slow
 async def test_certificates_are_renewed_between_two_connections(config_of: Configure, tmp_path: Path) -> None:
     """The listener's own, and the authority that clients' certificates must come from."""
     old, new = Authority(tmp_path, "old"), Authority(tmp_path, "new")
@@ -140,6 +142,7 @@ async def receiver(tls: ssl.SSLContext) -> AsyncIterator[tuple[str, list[str]]]:
     await runner.cleanup()
 
 
+@pytest.mark.slow
 async def test_remote_write_presents_the_current_certificate(tmp_path: Path) -> None:
     """A client certificate lives for days, a collector for months."""
     ours = Authority(tmp_path, "ours")

@@ -45,6 +45,7 @@ async def test_a_second_push_changes_nothing(tmp_path: Path) -> None:
         assert fake.dashboards["fivenines-region-now"]["dashboard"]["title"] == "Region now"
 
 
+@pytest.mark.slow
 async def test_a_folder_keeps_its_dashboards_under_another_title(tmp_path: Path) -> None:
     """Somebody renames it; the next push finds it by its uid, and one made by hand by its title."""
     async with grafana() as fake:

@@ -40,6 +40,7 @@ def test_an_explanation_covers_only_its_calls_and_values(operation, count, new, 
     assert (len(unexplained(found, ENTRIES)), len(outdated(found, ENTRIES))) == (new, old)
 
 
+@pytest.mark.slow
 def test_the_page_counts_the_calls_and_each_has_its_own_name():
     calls = [call for path in corpus.FILES for call in corpus.read(path)]
     assert [name for name, times in Counter(call.name for call in calls).items() if times > 1] == []

@@ -118,6 +118,7 @@ def test_every_metric_is_documented() -> None:
     assert {name for name in names if name not in pages} == set()
 
 
+@pytest.mark.slow
 def test_code_names_only_pages_that_exist() -> None:
     """Comments, messages and deployment files that send a reader to ``docs/``."""
     missing = set()

@@ -49,10 +49,12 @@ def imported_by(*modules):
     return set(subprocess.check_output([sys.executable, "-c", code], cwd=Path(__file__).parents[2], text=True).split())
 
 
+@pytest.mark.slow
 def test_status_imports_neither_the_configuration_nor_a_server() -> None:
     assert not imported_by("fivenines.commands.on_call.status") & {"pydantic", "yaml", "aiohttp", "numpy", "asyncio"}
 
 
+@pytest.mark.slow
 def test_commands_that_talk_to_a_running_up_do_not_import_the_configuration(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("fivenines.yaml").write_text(f"services: {{shop: 'http://127.0.0.1:1/'}}\ncfa: {{port: {free_port()}}}")

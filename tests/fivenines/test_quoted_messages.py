@@ -61,6 +61,7 @@ def unknown_phrases(page: str) -> list[str]:
     return [phrase for phrase in phrases if phrase not in examples and phrase not in source_messages()]
 
 
+@pytest.mark.slow
 def test_every_quoted_message_is_in_the_source() -> None:
     unknown = [
         f"{page.relative_to(ROOT)}: {phrase}"
@@ -70,6 +71,7 @@ def test_every_quoted_message_is_in_the_source() -> None:
     assert not unknown, "\n".join(unknown)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stale", ["no canary was heard", "nobody watches …", "no such counter"])
 def test_a_message_that_was_reworded_is_noticed(stale: str) -> None:
     page = (ROOT / "docs/guide/troubleshooting.md").read_text(encoding="utf-8")

@@ -69,6 +69,7 @@ def test_each_instance_behind_prometheus_has_the_version_of_its_last_scrape() ->
     assert counted("prometheus: 127.0.0.1, build_info: b", answer(10), answer(20)) == {"1": 10, "2": 20}
 
 
+@pytest.mark.slow
 def test_a_build_label_cannot_break_a_header() -> None:
     command = [sys.executable, "-c", "from cluster.contract.build import build_version; print(build_version())"]
     reported = subprocess.check_output(command, env=os.environ | {"FIVENINES_VERSION": " build 7\r\nx: y\n"}, text=True)

@@ -143,6 +143,7 @@ def test_no_documented_program_is_missing(release: str) -> None:
     ] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", releases_with("prometheus rules"))
 def test_no_prometheus_rule_label_or_annotation_is_missing(release: str, tmp_path: Path) -> None:
     assert set(RECORDS[release]["prometheus rules"]) - interface.prometheus_rules(tmp_path) == set()

@@ -30,11 +30,13 @@ def assert_promises_hold(seeds: Iterable[int], trial: Trial = PROMISES) -> None:
             pytest.fail(story(seed, violations[0], trial), pytrace=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_the_promises_hold_in_a_few_worlds(seed):
     assert_promises_hold([seed])
 
 
+@pytest.mark.slow
 def test_reloads_of_other_services_change_nothing_in_one_world():
     assert_promises_hold([0], TWINS)
 

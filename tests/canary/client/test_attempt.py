@@ -141,6 +141,7 @@ async def test_a_full_backlog_is_a_connect_timeout() -> None:
             assert await world.reason(seconds=0.3) == ("connect_timeout", Phase.TCP)
 
 
+@pytest.mark.slow
 async def test_silence_and_a_disconnect_after_the_request_have_different_reasons() -> None:
     """Silence is a timeout. A connection that is cut during the request is a failure, and is not retried."""
     async with bench() as world:

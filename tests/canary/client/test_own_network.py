@@ -79,6 +79,7 @@ async def test_failed_lookups_without_a_network_do_not_count_against_the_service
         await Resolver(None).resolve(EndpointConfig(name="it", host="shop.test", port=80))
 
 
+@pytest.mark.slow
 async def test_a_host_that_loses_its_network_fails_nothing_and_says_why(monkeypatch: pytest.MonkeyPatch) -> None:
     """Attempts at a store and checks are unobserved from then on, with the reason."""
 

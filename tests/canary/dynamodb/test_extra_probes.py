@@ -88,6 +88,7 @@ def test_the_budget_holds_however_much_fails(places: int, rate: float, waits: li
     assert probes <= max(1.0, rate) + rate * (now - 1.0) + 1e-6
 
 
+@pytest.mark.slow
 @given(places=st.integers(2, 20), rounds=st.integers(1, 10))
 def test_all_failed_targets_are_probed_evenly(places: int, rounds: int) -> None:
     """The one that has waited longest comes first, so no target gets two probes more than another."""

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -179,6 +180,7 @@ ACTIONS = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(ACTIONS)
 def test_a_linearizable_store_always_passes(actions: list[tuple[str, float, int]]) -> None:
     """Writes are applied at once, late or never, and reads of the current value pass in every zone."""
@@ -204,6 +206,7 @@ def test_a_linearizable_store_always_passes(actions: list[tuple[str, float, int]
                 assert read(reader, register.value, at=now, strong=strong, own=False) is None
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.floats(0.1, 30.0), st.booleans()), min_size=1, max_size=40), st.floats(0.0, BOUND * 0.99))
 def test_replicas_within_the_bound_always_pass(writes: list[tuple[float, bool]], lag: float) -> None:
     """An eventual read that is at most the bound behind is right, in the own zone and in another."""
@@ -219,6 +222,7 @@ def test_replicas_within_the_bound_always_pass(writes: list[tuple[float, bool]],
         assert read(reader, behind, at=now, strong=False, own=False) is None
 
 
+@pytest.mark.slow
 @given(st.integers(1, 30), st.integers(1, 30), st.floats(1.0, 50.0))
 def test_a_store_that_loses_an_acknowledged_write_always_fails(kept: int, lost: int, gap: float) -> None:
     """Going back by any number of acknowledged writes is seen by the next strong read, in both zones."""

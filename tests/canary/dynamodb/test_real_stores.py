@@ -132,6 +132,7 @@ async def test_two_zones_read_each_others_items_successfully(store: Store) -> No
         canary.client.pool.close()
 
 
+@pytest.mark.slow
 async def test_the_control_plane_describes_and_lists(store: Store) -> None:
     """Two descriptions, then a list."""
     canary = Canary(store)
@@ -140,6 +141,7 @@ async def test_the_control_plane_describes_and_lists(store: Store) -> None:
     assert sorted(names) == ["DescribeTable", "DescribeTable", "ListTables"]
 
 
+@pytest.mark.slow
 async def test_transactions_are_written_and_read_whole(tmp_path: Path) -> None:
     """Against moto: pairs over two partitions, written in one round over the keys and read in the next."""
     with moto() as store:

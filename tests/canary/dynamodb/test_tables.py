@@ -66,6 +66,7 @@ def test_canaries_of_two_regions_write_different_items() -> None:
     assert len(named) == 4
 
 
+@pytest.mark.slow
 async def test_items_of_earlier_versions_are_removed_once_nobody_writes_them(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -1,11 +1,14 @@
 """Tables come and go while a canary runs."""
 
+import pytest
+
 from canary.running.live_config import LiveConfig
 from fivenines_core.wire.observation import Outcome
 from tests.canary.running.fake_stack import call, free_ports, running, world
 from tests.canary.world import config
 
 
+@pytest.mark.slow
 async def test_a_reload_adds_the_first_table_and_removes_the_last():
     async with world() as (dns, store, collector):
         with_table = config(dns, store, (collector.url,), free_ports())

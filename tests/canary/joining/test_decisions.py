@@ -94,6 +94,7 @@ def test_host_names_are_stable_and_distinct(tmp_path, monkeypatch):
     assert name("one", "pod-1") != first
 
 
+@pytest.mark.slow
 def test_frequent_reloads_neither_starve_nor_repeat_a_rare_check(monkeypatch):
     host, ticks, start, now = Host("far-canary-1", "far", 0, is_joined=True), [], 0.0, 0.0
     monkeypatch.setattr("canary.schedule.open_loop.monotonic", lambda: now)

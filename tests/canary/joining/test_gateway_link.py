@@ -57,6 +57,7 @@ async def test_a_renewed_certificate_needs_a_trusted_authority(tmp_path, monkeyp
             await fetch(centre.url.replace("127.0.0.1", "localhost"), "an older pin", token.secret)
 
 
+@pytest.mark.slow
 async def test_nothing_is_sent_to_another_certificate(tmp_path):
     tls, file = certificate(tmp_path, hosts=("127.0.0.1",))
     with site(tls) as other:

@@ -115,6 +115,7 @@ def expected_reasons(scheme, version):
     return ["ok", REFUSED, REFUSED, "ok" if (scheme, version) == ("tls", ssl.TLSVersion.TLSv1_3) else REFUSED]
 
 
+@pytest.mark.slow
 @SCHEMES
 @VERSIONS
 def test_a_refusal_by_an_alert_names_the_client_certificate(tmp_path, root, scheme, version):
@@ -123,6 +124,7 @@ def test_a_refusal_by_an_alert_names_the_client_certificate(tmp_path, root, sche
     assert reasons == expected_reasons(scheme, version)
 
 
+@pytest.mark.slow
 @SCHEMES
 @VERSIONS
 async def test_a_refusal_without_an_alert_names_the_client_certificate(tmp_path, root, scheme, version):

@@ -207,6 +207,7 @@ async def test_http_failures_have_the_phase_in_which_they_happened(tmp_path: Pat
     assert (await run(check(kind="http", url="http://127.0.0.1:9/")))[:2] == ("connect_refused", Phase.TCP)
 
 
+@pytest.mark.slow
 async def test_tcp_connects_sends_and_expects() -> None:
     """Connecting is enough unless something is expected; another answer, an early end and silence differ."""
     async with tcp_server(b"220 mail ready\r\n", hold=True) as (port, _):
@@ -222,6 +223,7 @@ async def test_tcp_connects_sends_and_expects() -> None:
     assert (await run(check(kind="tcp", host="127.0.0.1", port=9)))[:2] == ("connect_refused", Phase.TCP)
 
 
+@pytest.mark.slow
 async def test_tls_reports_the_days_left_and_problems_with_the_chain(tmp_path: Path) -> None:
     """Few days are a warning beside the success. Expiry, a wrong authority and a wrong name are failures."""
     for days, reason, warning in (

@@ -253,6 +253,7 @@ def test_a_function_in_a_file_may_be_named_like_a_library(body, expected):
     assert reason(probe_check(check_with(python="checks/queue.py:depth"))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "source", "remedy"),
     [

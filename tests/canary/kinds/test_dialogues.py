@@ -78,6 +78,7 @@ def test_at_the_deadline_a_wrong_reply_differs_from_none(reply, expected):
     assert reason(trace) == expected
 
 
+@pytest.mark.slow
 @given(st.sets(st.integers(1, 22)))
 def test_a_match_does_not_depend_on_how_the_reply_is_split(cuts):
     reply, dialogue, step = b"250\x2d1\r\n2501\r\n250 22\r\nrest", Dialogue(), TalkStep(expect=r"^250(?: (\d+))?$")

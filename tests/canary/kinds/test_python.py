@@ -115,6 +115,7 @@ async def test_a_stuck_function_times_out_alone_and_is_replaced(hang, monkeypatc
         await until(lambda: threading.active_count() <= threads)
 
 
+@pytest.mark.slow
 async def test_state_outlasts_timeouts_and_reloads_until_the_check_is_dropped(monkeypatch):
     monkeypatch.setattr(function, "CANCEL_SECONDS", 60)
     write(

@@ -56,6 +56,7 @@ def test_starttls_follows_each_protocols_dialogue(tmp_path, *, protocol, greetin
     assert (reason(trace), trace.verdict and trace.verdict.detail) == ("starttls_refused" if detail else "ok", detail)
 
 
+@pytest.mark.slow
 def test_a_greeting_without_starttls_is_a_failed_handshake(tmp_path):
     with serving(lambda sock: (sock.sendall(b"220 ready\r\n"), sock.recv(4096), sock.recv(4096))) as port:
         check = check_of(f"tls://127.0.0.1:{port}", ca_file=issue(tmp_path, "mail").file)

@@ -138,12 +138,14 @@ async def test_a_slow_pattern_fails_a_check_whose_reply_never_ends(scheme, writt
     assert trace.verdict.reason == "pattern_too_slow"
 
 
+@pytest.mark.slow
 async def test_a_slow_pattern_of_keep_fails_a_journey():
     async with server({"/": {"text": TEXT}}) as served:
         reason, _ = await probe(name="it", steps=[{"get": served.url, "keep": {"id": {"pattern": ENDLESS}}}])
     assert reason == "pattern_too_slow"
 
 
+@pytest.mark.slow
 async def test_a_slow_pattern_fails_a_check_of_a_database_or_of_dns():
     database = check_of("redis://127.0.0.1", command="GET a", expect_pattern=ENDLESS)
     with pytest.raises(PatternTooSlow):
@@ -171,6 +173,7 @@ async def test_a_search_is_given_up_at_the_deadline(monkeypatch):
         await BoundedSearch("it", monotonic())(".*Welcome.*", "x" * 50_000)
 
 
+@pytest.mark.slow
 async def test_a_search_that_only_waited_for_others_is_no_failure(monkeypatch):
     monkeypatch.setattr(search, "_LONG_SEARCH", helper := search._Helper(0.03))
     release = threading.Event()

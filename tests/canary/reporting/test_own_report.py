@@ -77,6 +77,7 @@ async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path)
     ]
 
 
+@pytest.mark.slow
 async def test_a_canary_without_checks_reports_its_zones_digest():
     async with collector_server() as collector:
         config = CanaryConfig(

@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
@@ -122,6 +124,7 @@ async def test_a_lost_response_delays_no_other_batch() -> None:
         assert [r.at for r in second.readings()] == [2]
 
 
+@pytest.mark.slow
 async def test_the_preferred_collector_is_used_again_once_it_responds() -> None:
     async with collector_server() as preferred, collector_server() as other:
         preferred.statuses = [503] * 2
@@ -147,6 +150,7 @@ async def test_unsent_results_are_spooled_at_shutdown(tmp_path: Path) -> None:
         assert [r.at for r in collector.readings()] == [1]
 
 
+@pytest.mark.slow
 async def test_mutual_tls_accepts_only_canaries_with_a_valid_certificate(tmp_path: Path) -> None:
     ours, theirs = Authority(tmp_path, "ours"), Authority(tmp_path, "theirs")
     certificate, key = ours.issue("collector")

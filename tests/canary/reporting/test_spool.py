@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -87,6 +88,7 @@ def test_health_alone_makes_a_batch() -> None:
     assert queue.idle
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from(["add", "failures", "next", "acknowledge"]), max_size=200))
 def test_sequence_numbers_have_no_gaps_and_every_probe_is_reported_once(actions: list[str]) -> None:
     """With a tiny limit and any order of events, sent plus dropped equals added."""
@@ -116,6 +118,7 @@ def test_sequence_numbers_have_no_gaps_and_every_probe_is_reported_once(actions:
     assert numbers == list(range(1, len(numbers) + 1))
 
 
+@pytest.mark.slow
 def test_a_storm_of_failures_is_cut_to_the_limits_of_the_wire() -> None:
     """Ten thousand failures in one second travel in batches that a collector accepts, and none is missing."""
     queue = spool()

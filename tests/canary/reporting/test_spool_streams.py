@@ -150,6 +150,7 @@ def test_batches_of_a_collector_that_is_no_longer_configured_are_in_doubt(disk: 
     assert disk().earlier == []
 
 
+@pytest.mark.slow
 def test_results_dropped_at_the_limit_are_counted(disk: Callable[..., DiskStorage]) -> None:
     """While the collector is away the spool stays bounded and keeps the newest.
 
@@ -209,6 +210,7 @@ def test_an_unwritable_disk_loses_no_report(tmp_path: Path) -> None:
     kill(storage)
 
 
+@pytest.mark.slow
 def test_rows_are_folded_until_they_fit() -> None:
     """A month of one cell's gaps becomes fewer rows, and the counts stay."""
     rows = [

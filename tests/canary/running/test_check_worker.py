@@ -33,6 +33,7 @@ def test_a_deadline_is_extended_by_the_stalls(tmp_path):
         assert host.results() == [(0, "success")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stopped", "running", "timeout"), [(0.2, 0.3, 2), (0.2, 0.3, 30), (8, 12, 2), (8, 12, 30)])
 def test_a_hang_is_reported_by_a_host_that_is_stopped_for_two_fifths_of_the_time(tmp_path, stopped, running, timeout):
     with virtual_host(tmp_path, every="1h", within=f"{timeout}s") as host:
@@ -63,6 +64,7 @@ def test_the_last_retry_of_a_write_counts_after_a_long_stall(tmp_path):
         assert host.results() == [(0, "timeout"), (6, "timeout"), (20, "timeout")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("retries", "expected"), [({}, [30.0, 50.0]), ({"retries": 0}, [])])
 def test_a_missed_probe_is_made_up_within_the_retries(tmp_path, retries, expected):
     with virtual_host(tmp_path, **ORDER, **retries) as host:
@@ -99,6 +101,7 @@ def test_the_success_that_confirms_a_recovery_waits_for_the_probes_between(tmp_p
         assert min(each.arrived_at for each in confirming) >= timeout.arrived_at
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("restarts", "expected"),
     [
@@ -146,6 +149,7 @@ def test_a_start_probes_what_only_reads_within_its_retries(tmp_path, settings, e
         assert len(host.sent_since(1)) == expected
 
 
+@pytest.mark.slow
 def test_a_recovery_is_confirmed_after_a_restart(tmp_path):
     with virtual_host(tmp_path, every="1h") as host:
         host.respond = lambda at: ERROR if -0.01 < at < 5 else GOOD
@@ -156,6 +160,7 @@ def test_a_recovery_is_confirmed_after_a_restart(tmp_path):
         assert host.sent_since(5) == [6.0, 8.0, 16.1]
 
 
+@pytest.mark.slow
 def test_a_check_that_a_reload_has_fixed_confirms_its_recovery(tmp_path):
     with virtual_host(tmp_path, every="1h") as host:
         host.respond = lambda at: ERROR if -0.01 < at < 40 else GOOD
@@ -165,6 +170,7 @@ def test_a_check_that_a_reload_has_fixed_confirms_its_recovery(tmp_path):
         assert host.sent_since(40) == [40.0, 50.0]
 
 
+@pytest.mark.slow
 def test_changing_page_after_moves_the_pending_retry(tmp_path):
     with virtual_host(tmp_path, **ORDER) as host:
         host.respond = from_zero(ERROR)

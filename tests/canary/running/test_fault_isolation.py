@@ -150,6 +150,7 @@ print(file_limit(), output.decode())
 """
 
 
+@pytest.mark.slow
 async def test_the_limit_is_raised_but_not_for_commands():
     script = 'ulimit -S -n 200; ulimit -H -n 900; exec "$0" -c "$1"'
     child = await asyncio.create_subprocess_exec("sh", "-c", script, sys.executable, LIMITS, stdout=-1)

@@ -108,6 +108,7 @@ async def test_a_check_keeps_one_series_of_metrics_when_its_position_changes(tmp
             assert len(series) == len(set(series)) > 0
 
 
+@pytest.mark.slow
 async def test_a_check_without_its_file_stops_no_other_and_runs_once_it_has_it(tmp_path, monkeypatch):
     monkeypatch.setattr(process, "RETRY_SECONDS", 0.05)
     token = tmp_path / "token"

@@ -34,6 +34,7 @@ def ignore_stalls(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("canary.self_check.host_health.LAG_LIMIT_MS", math.inf)
 
 
+@pytest.mark.slow
 async def test_every_cell_of_every_host_succeeds_and_is_reported() -> None:
     """Two hosts write and read every partition on fresh and pooled connections, and the collector gets every result."""
     async with world() as (dns, store, collector):
@@ -65,6 +66,7 @@ async def test_every_cell_of_every_host_succeeds_and_is_reported() -> None:
             assert numbers == list(range(1, len(numbers) + 1))
 
 
+@pytest.mark.slow
 async def test_a_failure_is_sent_at_once_with_its_phase_and_path() -> None:
     """When the store answers 500, the whole observation arrives before the second is over."""
     async with world() as (dns, store, collector):
@@ -80,6 +82,7 @@ async def test_a_failure_is_sent_at_once_with_its_phase_and_path() -> None:
         assert failure.router_zone is not None
 
 
+@pytest.mark.slow
 async def test_an_empty_dns_answer_fails_fresh_probes_and_spares_pooled_ones() -> None:
     """Pooled connections survive a name service that forgets the endpoint; fresh probes say dns_empty."""
     async with world() as (dns, store, collector):
@@ -149,6 +152,7 @@ async def test_a_target_that_is_down_at_the_start_is_probed_and_reported(
             await collector.until(lambda: covered() >= {f"p{i}" for i in range(9)})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", [OperationClass.STRONG_READ])
 async def test_a_store_that_forgets_an_acknowledged_write_is_caught(operation: OperationClass) -> None:
     """A strong read that finds nothing where a write was acknowledged is a wrong answer: lost_write."""
@@ -195,6 +199,7 @@ async def test_a_host_with_a_broken_network_distrusts_itself_and_the_other_does_
         assert recused == {"az1-canary-1"}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("ignore_stalls")
 async def test_a_host_with_a_wrong_clock_distrusts_itself_and_signs_with_that_clock() -> None:
     """Twenty minutes of skew show in its signatures and its health. The other host is unaffected."""
@@ -224,6 +229,7 @@ async def test_a_host_whose_neighbour_zones_never_came_up_trusts_itself() -> Non
         assert not [b for b in collector.batches if b.health and b.health.recused]
 
 
+@pytest.mark.slow
 async def test_a_stalled_process_counts_its_missed_probes_and_blames_nobody() -> None:
     """After more than a second without the CPU, probes are unobserved as late or host_lag, and the host is untrusted."""
     async with world() as (dns, store, collector):
@@ -244,6 +250,7 @@ async def test_a_stalled_process_counts_its_missed_probes_and_blames_nobody() ->
         assert health[0].reasons == ("loop_lag",)
 
 
+@pytest.mark.slow
 async def test_a_server_that_hangs_up_on_a_stalled_process_is_not_blamed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -331,6 +338,7 @@ async def test_a_host_that_stalls_again_and_again_still_reports_a_service_that_h
     assert not [batch for batch in collector.batches if batch.health and "loop_lag" in batch.health.reasons]
 
 
+@pytest.mark.slow
 async def test_a_key_that_moved_is_discovered_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """When answers contradict the plan, keys are looked for again and every partition is covered."""
     monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
@@ -344,6 +352,7 @@ async def test_a_key_that_moved_is_discovered_again(monkeypatch: pytest.MonkeyPa
             assert {"canary-2"} <= {body["Key"]["pk"]["S"] for name, _, body in store.requests if name == "GetItem"}
 
 
+@pytest.mark.slow
 async def test_a_target_that_does_not_name_partitions_gets_fixed_keys() -> None:
     """This lets any DynamoDB-compatible store be probed, with one key for each configured partition."""
     async with world() as (dns, store, collector):
@@ -356,6 +365,7 @@ async def test_a_target_that_does_not_name_partitions_gets_fixed_keys() -> None:
         assert len(keys()) == 3
 
 
+@pytest.mark.slow
 async def test_bad_faults_and_unauthorized_requests_are_rejected_with_a_reason(tmp_path: Path) -> None:
     """No token is 401, an unknown kind or a too large body 4xx, another zone's host 422, a wrong path 404."""
     token = tmp_path / "token"
@@ -377,6 +387,7 @@ async def test_bad_faults_and_unauthorized_requests_are_rejected_with_a_reason(t
             assert "at" in json.loads((await call(port, "/echo"))[1])
 
 
+@pytest.mark.slow
 async def test_every_operation_is_probed_and_its_response_checked() -> None:
     """Queries, batches, transactions and the control plane succeed on a healthy store, at their own interval."""
     operations = ("write", "query", "transaction", "batch", "control")
@@ -405,6 +416,7 @@ async def test_every_operation_is_probed_and_its_response_checked() -> None:
         assert {(r.series.partition, r.series.node) for r in several} == {(None, None)}
 
 
+@pytest.mark.slow
 async def test_a_torn_transaction_and_unprocessed_keys_are_named() -> None:
     """Half of a transaction is a wrong answer; what a batch leaves undone is the server's fault."""
     async with world() as (dns, store, collector):
@@ -437,6 +449,7 @@ async def test_a_torn_transaction_and_unprocessed_keys_are_named() -> None:
         assert outcomes == {"torn_transaction": Outcome.WRONG_ANSWER, "unprocessed_keys": Outcome.SERVER_FAULT}
 
 
+@pytest.mark.slow
 async def test_an_item_that_comes_back_after_its_delete_is_caught() -> None:
     """Deletes are part of the writes; a strong read that sees the deleted version is a resurrected delete."""
     async with world() as (dns, store, collector):
@@ -473,6 +486,7 @@ async def test_an_item_that_comes_back_after_its_delete_is_caught() -> None:
         assert {f.operation for f in failures} == {OperationClass.STRONG_READ}
 
 
+@pytest.mark.slow
 async def test_another_zones_stale_answer_is_caught_across_zones() -> None:
     """az2 writes, az1 reads az2's items: once az1 has seen a newer version, an older one is a stale read, with its age."""
     async with world() as (dns, store, collector):
@@ -527,6 +541,7 @@ async def test_another_zones_stale_answer_is_caught_across_zones() -> None:
         assert all((f.detail or "").startswith("stale by ") for f in seen)
 
 
+@pytest.mark.slow
 async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
     """Every address is probed in turn, and all failures name the bad one."""
     async with world() as (dns, store, collector):
@@ -587,6 +602,7 @@ async def test_a_failing_partition_gets_extra_probes_within_the_budget_until_it_
         assert b'canary_quarantined_places{host="az1-canary-1"} 1.0' in page
 
 
+@pytest.mark.slow
 async def test_calls_and_their_attempts_are_counted_separately() -> None:
     """Every second attempt fails: the calls succeed all the same, and the failures are kept as attempts."""
     async with world() as (dns, store, collector):
@@ -617,6 +633,7 @@ async def test_calls_and_their_attempts_are_counted_separately() -> None:
         assert "attempt=2; max=4" in retry_headers
 
 
+@pytest.mark.slow
 async def test_a_split_partition_gets_a_key_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a split there are more partitions than were configured, and each is probed."""
     monkeypatch.setattr("canary.dynamodb.keys.RELEARN_GAP_SECONDS", 0.1)
@@ -631,6 +648,7 @@ async def test_a_split_partition_gets_a_key_of_its_own(monkeypatch: pytest.Monke
             )
 
 
+@pytest.mark.slow
 async def test_partitions_that_were_split_before_the_start_get_keys() -> None:
     """The name of a split's child tells a new canary that there are more partitions than were configured."""
     names = ("1", "0a", "0ba", "0bb")
@@ -669,6 +687,7 @@ async def test_checks_run_with_or_without_a_store(tmp_path: Path) -> None:
         assert store.requests == []
 
 
+@pytest.mark.slow
 async def test_a_certificate_that_expires_soon_is_a_warning_beside_the_success(tmp_path: Path) -> None:
     """Each attempt succeeds. The warning comes with the first, and is not stored again at every probe."""
     context, authority = certificate(tmp_path, days=3.0, hosts=("127.0.0.1",))
@@ -688,6 +707,7 @@ async def test_a_certificate_that_expires_soon_is_a_warning_beside_the_success(t
         assert int(result.attributes["certificate_expires_at"]) - result.at == pytest.approx(3 * 86_400, abs=600)
 
 
+@pytest.mark.slow
 async def test_a_zone_of_any_name_gets_a_port_from_its_position(monkeypatch: pytest.MonkeyPatch) -> None:
     """The canary of a zone that admin_ports does not name starts, and listens at a port that no other zone has."""
     first = free_port()
@@ -700,6 +720,7 @@ async def test_a_zone_of_any_name_gets_a_port_from_its_position(monkeypatch: pyt
             assert (await call(first, "/ready"))[0] == 200
 
 
+@pytest.mark.slow
 async def test_a_python_probe_that_is_not_installed_is_reported_to_the_centre() -> None:
     """The alternative would be a check that silently never runs."""
     async with world() as (dns, store, collector):

@@ -130,6 +130,7 @@ def test_a_service_can_ask_for_a_pause(status: int, retry_after: str, seconds: f
     assert pause_seconds(status, {"retry-after": retry_after}, 100.0) == seconds
 
 
+@pytest.mark.slow
 async def test_a_failed_check_is_retried_at_its_address_and_counted_separately() -> None:
     """One of two addresses refuses. The extra attempts count in no availability."""
     async with dns_server() as dns, store_server() as store, site() as served, collector_server() as collector:

@@ -84,6 +84,7 @@ async def until_confirmed(client: Client) -> list[dict[str, Any]]:
     return rows
 
 
+@pytest.mark.slow
 async def test_one_zones_failure_is_confirmed_by_the_others_and_counted_separately(tmp_path: Path) -> None:
     """A cell of az1 fails, and az2 probes it at once. The ledger counts that only as a confirmation."""
     settings = CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")
@@ -104,6 +105,7 @@ async def test_one_zones_failure_is_confirmed_by_the_others_and_counted_separate
     assert "canary_confirm_probes_total{" in page
 
 
+@pytest.mark.slow
 async def test_all_zones_watch_a_failed_cell_and_count_that_separately(tmp_path: Path) -> None:
     """Both zones probe it repeatedly, although az2 has no planned probe for half a minute."""
     settings = CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")

@@ -35,6 +35,7 @@ def test_no_two_probes_of_the_region_share_an_instant(cell_count: int, host_coun
     assert taken == list(range(cell_count * host_count))
 
 
+@pytest.mark.slow
 @given(**SIZES)
 def test_n_hosts_see_a_cell_every_nth_of_the_cadence(cell_count: int, host_count: int) -> None:
     """The slots of one cell over the hosts are exactly evenly spaced."""
@@ -52,6 +53,7 @@ def test_one_hosts_probes_are_evenly_spaced(cell_count: int, host_count: int) ->
     assert max(gaps) < 2 * Fraction(total, cell_count) or cell_count == 1
 
 
+@pytest.mark.slow
 @given(keys=st.integers(1, 12), addresses=st.integers(1, 9), cell=st.integers(0, 30), rank=st.integers(0, 6))
 def test_every_key_meets_every_address(keys: int, addresses: int, cell: int, rank: int) -> None:
     """A cell walks over all pairs of partition key and address, the next key at each tick."""
@@ -97,6 +99,7 @@ def test_each_address_of_a_check_keeps_its_cadence() -> None:
     assert [group.cadence_seconds for group in groups(CanaryConfig(endpoints=(), checks=(check,)))] == [2.0]
 
 
+@pytest.mark.slow
 @given(rank=st.integers(0, 5), keys=st.integers(1, 12))
 def test_reads_cover_own_short_lived_and_other_zones_items_with_every_key(rank: int, keys: int) -> None:
     everyone = hosts(settings())
@@ -141,6 +144,7 @@ def schedule(cadence: float, start: float, max_delay: float = 2.0) -> Schedule:
     return Schedule(mine, phases, cadence_seconds=cadence, max_lateness_seconds=max_delay, origin=-1000.0, start=start)
 
 
+@pytest.mark.slow
 @given(
     start=st.floats(0, 100),
     steps=st.lists(st.floats(0.0, 9.0), min_size=1, max_size=30),
@@ -190,6 +194,7 @@ def check_phases(names, zones=("az1",), cadence=20.0):
     }
 
 
+@pytest.mark.slow
 def test_other_checks_and_locations_change_neither_the_cell_nor_the_phase_of_a_check():
     crowd = [f"other{number}" for number in range(3000)]
     assert check_phases(["shop"]).items() <= check_phases([*crowd, "shop"], ("az0", "az1", "az2")).items()

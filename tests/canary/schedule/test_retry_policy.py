@@ -150,6 +150,7 @@ def test_confirmation_requests_leave_enough_retries_to_page(trigger: Trigger) ->
     assert all(any(0 <= at - first - wait < 0.1 for at in extra(probes)) for wait in (0.25, 3, 30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(60))
 def test_the_rate_is_bounded_whatever_fails_and_whoever_asks(seed: int) -> None:
     rng = random.Random(seed)

@@ -130,6 +130,7 @@ async def test_a_check_can_turn_the_excerpt_off():
     assert await fail("Ada Lovelace has no account", {"Server": "nginx"}, excerpt=False) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hold", [False, True], ids=["closed", "kept open"])
 async def test_a_wrong_tcp_reply_is_quoted_without_the_password(hold):
     async with tcp_server(b"-WRONGPASS hunter2\r\n", hold=hold) as (port, _):

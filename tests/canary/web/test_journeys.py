@@ -78,6 +78,7 @@ async def test_what_a_step_created_is_removed_even_if_its_body_was_wrong(status,
     assert states(trace) == ["failed", "skipped", cleanup]
 
 
+@pytest.mark.slow
 async def test_cleanups_get_time_after_a_timeout_even_if_one_of_them_hangs():
     async with server({"/hang": lambda _: asyncio.Event().wait()}) as site:
         cleanups = [{"delete": path, "always": True} for path in ("/hang", "/cart")]

@@ -17,6 +17,7 @@ from canary.web.expectations import Quoted
 from tests.canary.kinds.connecting import attempts, check_of, issue, over_tls, read_head, reason, serving
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.sampled_from([0, 1, 8150, 20_000]), st.integers(0, 2)), max_size=3), st.integers(0, 50_000)
 )

@@ -55,6 +55,7 @@ def test_a_short_outage_lengthens_the_wait_and_its_resolve_says_so():
     assert waits == [3.0, 30.0, 3.0]
 
 
+@pytest.mark.slow
 def test_an_alert_outlasts_missing_results_and_a_pause_with_its_acknowledgement():
     story = paged()
     story.act("acknowledge", story.sent[0].incident.id)
@@ -129,6 +130,7 @@ def test_the_outage_of_a_removed_service_ends_at_its_removal_although_the_centre
     assert [affected.until - START for affected in incident.affected] == [18]
 
 
+@pytest.mark.slow
 def test_a_locations_ticket_between_two_outages_leaves_the_second_a_return():
     story = Story({"shop": {}}, locations=THREE)
     story.run(20, lambda _: True)
@@ -241,6 +243,7 @@ def test_optional_burn_rate_rules_apply_to_checks():
     assert [(sent.notify, sent.reason) for sent in story.sent] == [("trigger", "burn_rate")]
 
 
+@pytest.mark.slow
 def test_an_old_acknowledgement_does_not_cover_a_return_during_maintenance():
     story = paged()
     story.act("acknowledge", story.sent[0].incident.id)
@@ -250,6 +253,7 @@ def test_an_old_acknowledgement_does_not_cover_a_return_during_maintenance():
     assert story.messages()[-1] == ("trigger", 196)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("good_one_in", [2, 10])
 def test_a_return_that_fails_only_partly_pages_after_two_minutes(good_one_in):
     story = paged()
@@ -268,6 +272,7 @@ def test_a_silenced_check_does_not_hide_the_partial_failure_of_another():
     assert (story.kinds().count("trigger"), story.sent[0].incident.checks) == (1, ("shop-a", "shop-b"))
 
 
+@pytest.mark.slow
 def test_one_failing_location_does_not_keep_a_partial_failure_open():
     story = Story({"shop": {}}, locations=THREE)
     story.run(20, lambda probe: probe.second % 2 == 0)

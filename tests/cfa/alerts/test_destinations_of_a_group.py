@@ -27,6 +27,7 @@ def test_one_teams_resolve_does_not_wait_for_anothers_service():
         assert f"after {minutes} min" in story.text(end)
 
 
+@pytest.mark.slow
 def test_a_pending_service_that_is_silenced_does_not_page_its_team():
     story = Story({"blog": team("blog"), "shop": {"page_after": "2m", **team("shop")}})
     story.run(30, down("blog", "shop"))
@@ -72,6 +73,7 @@ def acknowledged_while_shop_is_pending():
     return story
 
 
+@pytest.mark.slow
 def test_an_acknowledgement_covers_only_what_had_paged():
     story = acknowledged_while_shop_is_pending()
     (incident,) = story.evaluator.incidents()
@@ -80,6 +82,7 @@ def test_an_acknowledgement_covers_only_what_had_paged():
     assert story.news("shop-webhook") == [("trigger", "down", 120), ("update", "reminder", 420)]
 
 
+@pytest.mark.slow
 def test_a_pager_is_acknowledged_only_once_all_of_its_alerts_are():
     """An update acknowledges the pager's alert if its incident is acknowledged."""
     story = acknowledged_while_shop_is_pending()
@@ -88,6 +91,7 @@ def test_a_pager_is_acknowledged_only_once_all_of_its_alerts_are():
     assert [sent.incident.acknowledged_by for sent in story.to("pagerduty")] == [None, "ada", None, "ada"]
 
 
+@pytest.mark.slow
 def test_a_return_wakes_a_pager_at_once_and_again_for_each_further_one_that_lasts():
     story = Story({"shop": {}}, notify=[OPS, PAGER])
     for seconds, failing in ((10, 1), (90, 0), (150, 1), (50, 0), (20, 1), (80, 0), (150, 1), (620, 0)):
@@ -111,6 +115,7 @@ def test_a_return_wakes_a_pager_at_once_and_again_for_each_further_one_that_last
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_acknowledged", [False, True])
 def test_a_renamed_service_keeps_its_record(is_acknowledged):
     front = {"checks": [{"url": "http://example.org/", "name": "front"}]}
@@ -128,6 +133,7 @@ def test_a_renamed_service_keeps_its_record(is_acknowledged):
     assert end.incident.services == ("blog", "market")
 
 
+@pytest.mark.slow
 def test_twenty_services_that_return_together_are_one_alert_in_a_pager_and_one_page():
     phases = {f"app-{number}": 3 * number for number in range(20)}
     story = Story(dict.fromkeys(phases, EVERY_MINUTE), notify=[OPS, PAGER])
@@ -138,6 +144,7 @@ def test_twenty_services_that_return_together_are_one_alert_in_a_pager_and_one_p
     assert actions == ["trigger", "resolve", "trigger", "trigger"]  # the later returns wake it once more
 
 
+@pytest.mark.slow
 def test_an_all_clear_leaves_out_a_service_that_is_down_in_another_incident():
     story = Story({"blog": EVERY_MINUTE, "shop": EVERY_MINUTE})
     story.run(180, down("blog", "shop"), step=10)
@@ -162,6 +169,7 @@ def test_a_removed_service_is_neither_reported_as_recovered_nor_sent_to_another_
     assert story.text(end).startswith("RESOLVED blog: back after")
 
 
+@pytest.mark.slow
 def test_a_shared_page_escalates_once():
     manager = {"destinations": [{"kind": "webhook", "name": "manager", "url": "http://manager.test/"}]}
     services = {"blog": team("blog"), "shop": {"page_after": "6s", **team("shop")}}
@@ -186,6 +194,7 @@ def test_a_secret_file_that_moves_with_its_folder_is_the_same_destination():
     assert story.kinds("slack") == ["trigger"]
 
 
+@pytest.mark.slow
 def test_an_acknowledged_return_does_not_wake_a_pager_again_when_it_lasts():
     story = Story({"shop": {}}, notify=[PAGER])
     for seconds, failing in ((10, ["shop"]), (30, []), (10, ["shop"])):

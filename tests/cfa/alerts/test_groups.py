@@ -55,6 +55,7 @@ def test_a_later_outage_at_the_same_address_is_a_new_incident_that_mentions_the_
     assert "api" in story.text(later)
 
 
+@pytest.mark.slow
 def test_twenty_services_behind_one_proxy_that_are_probed_at_different_times_are_one_page():
     phases = {f"app-{number}": 3 * number for number in range(20)}
     story = Story(dict.fromkeys(phases, EVERY_MINUTE))
@@ -159,6 +160,7 @@ def test_a_failure_from_within_the_window_does_not_page_at_its_end():
     assert story.kinds() == []
 
 
+@pytest.mark.slow
 def test_a_service_that_became_due_during_its_maintenance_pages_its_team_afterwards():
     story = Story({"blog": team("blog"), "shop": {"page_after": "1m", **team("shop")}})
     story.run(10, down("blog", "shop"))
@@ -168,6 +170,7 @@ def test_a_service_that_became_due_during_its_maintenance_pages_its_team_afterwa
     assert story.messages("shop-webhook") == [("trigger", 91)]
 
 
+@pytest.mark.slow
 def test_each_service_of_a_group_keeps_the_times_of_its_own_outages() -> None:
     """One returns while the incident is open, and another joins only after it was reopened."""
     story = Story({"db": {}, "shop": {"needs": "db"}, "api": {"needs": "db"}})

@@ -20,6 +20,7 @@ def pages(story, destination="log"):
     return [sorted(sent.incident.services) for sent in story.to(destination) if sent.notify == "trigger"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restarts", [False, True])
 def test_six_services_behind_one_proxy_are_one_page_that_names_them_all(restarts):
     story = behind_one_proxy()
@@ -34,6 +35,7 @@ def test_six_services_behind_one_proxy_are_one_page_that_names_them_all(restarts
     assert story.pager_events("pagerduty")[-1][0] == "resolve"
 
 
+@pytest.mark.slow
 def test_services_that_shared_a_page_before_the_mute_share_the_one_after_it():
     story = behind_one_proxy()
     story.run(150, down(*APPS))
@@ -44,6 +46,7 @@ def test_services_that_shared_a_page_before_the_mute_share_the_one_after_it():
     assert story.to("pagerduty")[-1].held == ("", ".page-2")
 
 
+@pytest.mark.slow
 def test_unrelated_outages_in_one_window_have_a_page_each():
     story = Story({"blog": {}, "shop": {}})
     story.maintain("*", 100)
@@ -52,6 +55,7 @@ def test_unrelated_outages_in_one_window_have_a_page_each():
     assert pages(story) == [["blog"], ["shop"]]
 
 
+@pytest.mark.slow
 def test_a_mute_that_ends_later_has_its_own_page():
     story = Story({"blog": {}, "shop": {}})
     story.maintain("*", 50)
@@ -70,6 +74,7 @@ def test_an_outage_that_begins_after_the_page_has_its_own():
     assert pages(story) == [["blog"], ["shop"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("database_every", ["1s", "30s"])
 def test_the_team_of_the_dependants_gets_one_page_that_names_the_database(database_every):
     apps = {name: {"needs": "db", "every": "20s", "team": "apps"} for name in APPS}

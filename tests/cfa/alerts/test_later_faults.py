@@ -23,6 +23,7 @@ def tenants_down(*names):
     return lambda stream: stream.part in names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("overlap", [10, -10])
 @pytest.mark.parametrize(
     ("first", "then"),
@@ -47,6 +48,7 @@ def test_an_acknowledgement_does_not_pass_to_the_fault_that_follows(first, then,
     assert len(story.pages()) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [failing(0.4, host="az1"), failing(0.4)])
 def test_a_failing_host_that_has_gone_does_not_hide_a_later_fault(first):
     story = started()
@@ -58,6 +60,7 @@ def test_a_failing_host_that_has_gone_does_not_hide_a_later_fault(first):
     assert len(story.pages()) == 2
 
 
+@pytest.mark.slow
 def test_a_failing_tenant_that_has_given_up_does_not_hide_a_later_fault():
     story = started()
     story.play(60, tenants_down("cedar"))
@@ -69,6 +72,7 @@ def test_a_failing_tenant_that_has_given_up_does_not_hide_a_later_fault():
     assert "cedar 100 %" not in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_a_general_failure_is_not_put_down_to_the_only_large_tenant():
     story = TrafficStory({"api": {"counters": COUNTED}})
     story.per_second = {"acme": 80} | {f"small{number}": 0.2 + number / 100 for number in range(20)}
@@ -76,6 +80,7 @@ def test_a_general_failure_is_not_put_down_to_the_only_large_tenant():
     assert story.sent[0].incident.scope == {"service": "api"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rest", [tenants_down("elm"), failing(0.2, source="clients")])
 def test_what_is_left_of_an_acknowledged_outage_wakes_nobody(rest):
     story = started()
@@ -85,6 +90,7 @@ def test_what_is_left_of_an_acknowledged_outage_wakes_nobody(rest):
     assert len(story.pages()) == 1
 
 
+@pytest.mark.slow
 def test_a_further_tenant_that_may_not_page_yet_is_named_in_an_update():
     story = started({"counters": COUNTED})
     for tenants in (["elm"], ["elm", "dogwood"]):
@@ -96,6 +102,7 @@ def test_a_further_tenant_that_may_not_page_yet_is_named_in_an_update():
     assert "tenant dogwood, then tenant birch" in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_a_failing_client_that_falls_silent_has_not_recovered():
     story = started()
     story.play(40, failing(1, source="clients", host="az2"))
@@ -107,6 +114,7 @@ def test_a_failing_client_that_falls_silent_has_not_recovered():
     assert story.kinds() == ["trigger", "resolve"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("before", "after"), [(UNSPLIT, COUNTED), (COUNTED, UNSPLIT)])
 def test_a_new_part_setting_neither_pages_again_nor_delays_the_all_clear(before, after):
     story = started({"counters": before})
@@ -132,6 +140,7 @@ def test_one_sample_a_minute_pages_if_it_shows_half_a_minute_lost(seconds, retri
     assert len(story.pages()) == pages
 
 
+@pytest.mark.slow
 def test_a_failing_host_that_never_reports_again_is_no_all_clear():
     story = started({"counters": COUNTED}, every=10)
     story.play(60, failing(1, host="az2"))
@@ -140,6 +149,7 @@ def test_a_failing_host_that_never_reports_again_is_no_all_clear():
     assert story.sent[-1].incident.closed_reason == "no_recent_results"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_taken_again", "pages"), [(False, 2), (True, 1)])
 def test_checks_that_stay_down_again_page_although_slow_counts_have_kept_the_alert_open(is_taken_again, pages):
     story = started({"counters": COUNTED}, every=60)
@@ -154,6 +164,7 @@ def test_checks_that_stay_down_again_page_although_slow_counts_have_kept_the_ale
     assert len(story.pages()) == pages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [70, 100, 118])
 def test_a_failure_that_a_quick_and_a_slow_source_see_is_charged_once(start):
     story = started()
@@ -164,6 +175,7 @@ def test_a_failure_that_a_quick_and_a_slow_source_see_is_charged_once(start):
     assert story.downtime() == pytest.approx(30, abs=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("where", [{}, {"source": "clients"}])
 @pytest.mark.parametrize(("seconds", "pages"), [(3, 0), (50, 1)])
 def test_a_lone_clients_ticket_becomes_a_page_only_if_others_keep_failing(where, seconds, pages):
@@ -177,6 +189,7 @@ def test_a_lone_clients_ticket_becomes_a_page_only_if_others_keep_failing(where,
     assert story.downtime() == pytest.approx(seconds / 2, rel=0.2, abs=2)
 
 
+@pytest.mark.slow
 def test_the_balancer_is_no_return_of_a_tenant_whose_failures_it_has_counted():
     story = started(ALL_THREE | {"clients": UNSPLIT | {"scrape": "10.0.0.2:9090"}})
     story.play(50, tenants_down("cedar"))
@@ -185,6 +198,7 @@ def test_the_balancer_is_no_return_of_a_tenant_whose_failures_it_has_counted():
     assert story.kinds() == ["trigger", "resolve", "trigger"]
 
 
+@pytest.mark.slow
 def test_servers_that_fail_a_minute_after_the_balancer_page_although_the_clients_report_slowly():
     story = started()
     story.every["clients"] = 60
@@ -195,6 +209,7 @@ def test_servers_that_fail_a_minute_after_the_balancer_page_although_the_clients
     assert len(story.pages()) == 2
 
 
+@pytest.mark.slow
 def test_a_tenant_that_was_idle_at_the_page_and_then_fails_pages():
     story = started({"counters": COUNTED})
     story.per_second["dogwood"] = 0
@@ -205,6 +220,7 @@ def test_a_tenant_that_was_idle_at_the_page_and_then_fails_pages():
     assert len(story.pages()) == 2
 
 
+@pytest.mark.slow
 def test_a_lost_minute_of_the_other_clients_is_no_blip_beside_a_lone_client():
     story = started(every=60)
     story.hosts = {"az1": 0.5, "az2": 0.45, "batch": 0.05}
@@ -214,6 +230,7 @@ def test_a_lost_minute_of_the_other_clients_is_no_blip_beside_a_lone_client():
     assert len(story.pages()) == 1
 
 
+@pytest.mark.slow
 def test_a_silent_failing_host_is_remembered_while_the_others_go_on_failing():
     story = started({"counters": COUNTED})
     story.play(60, failing(0.5))
@@ -223,6 +240,7 @@ def test_a_silent_failing_host_is_remembered_while_the_others_go_on_failing():
     assert "resolve" not in story.kinds()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lost_at_balancer", "of_others"), [(0, None), (0.5, "degraded")])
 def test_a_failing_tenant_does_not_explain_away_what_the_balancer_loses_of_the_others(lost_at_balancer, of_others):
     story = started(ALL_THREE | {"clients": UNSPLIT | {"scrape": "10.0.0.2:9090"}})

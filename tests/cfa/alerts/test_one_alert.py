@@ -25,6 +25,7 @@ def row_of(story):
 # --- Pages and all-clears ---
 
 
+@pytest.mark.slow
 def test_a_balancer_that_drops_a_fifth_is_one_page_that_says_who_sees_it():
     story = started()
     story.play(60, failing(0.2, source="clients"))
@@ -44,6 +45,7 @@ def test_a_page_from_the_checks_alone_names_them():
     assert "Seen by: checks" in page
 
 
+@pytest.mark.slow
 def test_one_tenant_is_named_and_costs_its_share():
     story = started()
     story.play(100, failing(1, part="elm"))
@@ -67,6 +69,7 @@ def test_a_steady_failure_that_endangers_the_budget_pages_without_a_ticket_befor
     assert story.kinds() == ["trigger"]
 
 
+@pytest.mark.slow
 def test_a_failover_is_no_alert():
     story = started()
     story.play(8, failing(1))
@@ -74,6 +77,7 @@ def test_a_failover_is_no_alert():
     assert story.sent == []
 
 
+@pytest.mark.slow
 def test_short_failures_in_quick_succession_add_up():
     story = started()
     for _ in range(3):
@@ -82,12 +86,14 @@ def test_short_failures_in_quick_succession_add_up():
     assert len(story.pages()) == 1
 
 
+@pytest.mark.slow
 def test_a_longer_page_after_holds_for_traffic():
     story = started({"api": SERVERS | {"page_after": "80s"}})
     story.play(100, failing(1))
     assert story.messages() == [("trigger", 100)]
 
 
+@pytest.mark.slow
 def test_a_mild_failure_is_a_ticket_that_becomes_the_page_of_a_severe_one():
     story = started({"api": SERVERS})
     story.play(120, failing(0.005))
@@ -96,6 +102,7 @@ def test_a_mild_failure_is_a_ticket_that_becomes_the_page_of_a_severe_one():
     assert len({sent.incident.id for sent in story.sent}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("every", "delay"), [(2, 0), (15, 5), (60, 50)])
 def test_an_outage_that_all_see_is_one_page_as_fast_as_by_its_checks_and_is_charged_once(every, delay):
     story = started(every=every, delay=delay)
@@ -109,6 +116,7 @@ def test_an_outage_that_all_see_is_one_page_as_fast_as_by_its_checks_and_is_char
     assert story.downtime() == pytest.approx(120, abs=0.5)
 
 
+@pytest.mark.slow
 def test_counts_that_arrive_after_the_all_clear_raise_no_alert():
     story = started(every=15, delay=60)
     story.play(45, failing(1), down("api"))
@@ -116,6 +124,7 @@ def test_counts_that_arrive_after_the_all_clear_raise_no_alert():
     assert story.kinds() == ["trigger", "resolve"]
 
 
+@pytest.mark.slow
 def test_the_recovery_of_the_checks_is_no_all_clear_while_requests_fail():
     story = started()
     story.play(20, failing(1), down("api"))
@@ -124,6 +133,7 @@ def test_the_recovery_of_the_checks_is_no_all_clear_while_requests_fail():
     assert "4 % of requests fail" in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_a_source_that_cannot_be_read_ends_nothing():
     story = started()
     story.play(40, failing(1))
@@ -132,6 +142,7 @@ def test_a_source_that_cannot_be_read_ends_nothing():
     assert "resolve" not in story.kinds()
 
 
+@pytest.mark.slow
 def test_a_tenant_that_gives_up_has_not_recovered():
     story = started({"api": SERVERS})
     story.play(40, failing(1, part="acme"))
@@ -140,6 +151,7 @@ def test_a_tenant_that_gives_up_has_not_recovered():
     assert story.sent[-1].incident.closed_reason == "no_recent_results"
 
 
+@pytest.mark.slow
 def test_a_lone_client_is_a_ticket_and_no_downtime():
     story = TrafficStory()
     story.hosts = {"web": 0.5, "app": 0.45, "batch": 0.05}
@@ -159,6 +171,7 @@ def test_own_probes_are_taken_off_once_and_never_below_zero():
 # --- What a page covers ---
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "then", "count"),
     [
@@ -176,6 +189,7 @@ def test_an_acknowledged_failure_pages_again_if_it_gets_much_worse(first, then, 
     assert len(story.pages()) == count
 
 
+@pytest.mark.slow
 def test_a_failing_check_makes_an_alert_from_traffic_worse_once():
     story = started()
     story.play(60, failing(0.1))
@@ -186,6 +200,7 @@ def test_a_failing_check_makes_an_alert_from_traffic_worse_once():
     assert story.pages() == [50, 77]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("then", "kind"), [(failing(0.2, source="clients"), "update"), (failing(0.05), "trigger")])
 def test_only_a_failure_with_the_same_signs_is_a_return(then, kind):
     story = started()
@@ -195,6 +210,7 @@ def test_only_a_failure_with_the_same_signs_is_a_return(then, kind):
     assert story.kinds() == ["trigger", "resolve", kind]
 
 
+@pytest.mark.slow
 def test_a_silence_of_one_part_mutes_only_that_part():
     story = started({"api": SERVERS})
     story.maintain("api/acme", 600, key="table")
@@ -211,6 +227,7 @@ def test_the_maintenance_of_one_service_does_not_mute_another():
     assert (story.pages("shop-webhook"), story.pages("billing-webhook")) == ([], [50])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("longer", "count"), [(20, 1), (60, 2)])
 def test_traffic_follows_a_needed_service_until_it_outlasts_it(longer, count):
     story = started({"db": {}, "api": SERVERS | {"needs": "db"}})
@@ -224,6 +241,7 @@ def test_traffic_follows_a_needed_service_until_it_outlasts_it(longer, count):
 # --- Operators, restarts and reloads ---
 
 
+@pytest.mark.slow
 def test_a_failure_that_is_resolved_by_hand_pages_anew():
     story = started({"api": SERVERS})
     story.play(40, failing(1))
@@ -232,6 +250,7 @@ def test_a_failure_that_is_resolved_by_hand_pages_anew():
     assert story.kinds() == ["trigger", "resolve", "trigger"]
 
 
+@pytest.mark.slow
 def test_restarts_change_nothing():
     plain, restarted = started(), started()
     for fault, checks in [(failing(0.2), down()), (failing(1), down("api")), (failing(0), down())]:
@@ -243,6 +262,7 @@ def test_restarts_change_nothing():
     assert restarted.downtime() == plain.downtime()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("services", [{"api": {}}, {"other": {}}])
 def test_removing_the_counters_or_the_service_is_no_all_clear(services):
     story = started({"api": ALL_THREE})
@@ -252,6 +272,7 @@ def test_removing_the_counters_or_the_service_is_no_all_clear(services):
     assert story.sent[-1].incident.closed_reason == "no_longer_watched"
 
 
+@pytest.mark.slow
 def test_messages_describe_what_is_left_of_an_outage_and_the_all_clear_its_worst():
     story = started({"api": SERVERS})
     story.play(40, failing(1), down("api"))
@@ -264,6 +285,7 @@ def test_messages_describe_what_is_left_of_an_outage_and_the_all_clear_its_worst
     assert "for tenant" not in all_clear
 
 
+@pytest.mark.slow
 def test_a_service_whose_checks_are_removed_is_judged_by_its_traffic():
     story = started({"api": SERVERS}, every=10)
     story.restart({"api": SERVERS | {"url": None}, "blog": {}})
@@ -272,6 +294,7 @@ def test_a_service_whose_checks_are_removed_is_judged_by_its_traffic():
     assert (row.state, row.source) == ("ok", "counters")
 
 
+@pytest.mark.slow
 def test_a_silence_of_one_tenant_does_not_mute_a_balancer_that_knows_no_tenants():
     balancer = {key: value for key, value in ALL_THREE["clients"].items() if key != "part"}
     story = started({"api": SERVERS | {"clients": balancer}})
@@ -282,6 +305,7 @@ def test_a_silence_of_one_tenant_does_not_mute_a_balancer_that_knows_no_tenants(
     assert story.kinds() == ["trigger"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("share", "pages"), [(0.02, 1), (1, 0)])
 def test_the_window_of_a_needed_service_mutes_only_while_half_of_its_requests_fail(share, pages):
     story = started({"db": SERVERS, "api": SERVERS | {"needs": "db"}})
@@ -290,6 +314,7 @@ def test_the_window_of_a_needed_service_mutes_only_while_half_of_its_requests_fa
     assert len(story.pages()) == pages
 
 
+@pytest.mark.slow
 def test_a_source_that_cannot_be_read_does_not_keep_a_new_failure_acknowledged():
     story = started()
     story.play(50, failing(1))
@@ -302,6 +327,7 @@ def test_a_source_that_cannot_be_read_does_not_keep_a_new_failure_acknowledged()
     assert "at the servers" not in second
 
 
+@pytest.mark.slow
 def test_traffic_that_waits_for_a_long_page_after_is_degraded():
     story = started({"api": SERVERS | {"page_after": "2m"}})
     story.play(50, failing(0.5))
@@ -310,6 +336,7 @@ def test_traffic_that_waits_for_a_long_page_after_is_degraded():
     assert row_of(story).state == "ok"
 
 
+@pytest.mark.slow
 def test_a_source_that_cannot_be_read_does_not_hide_that_the_checks_are_down_again():
     story = started({"api": SERVERS})
     story.play(20, failing(1), down("api"))

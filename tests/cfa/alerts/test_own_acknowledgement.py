@@ -42,6 +42,7 @@ def queries(story, destination):
     return [compose(sent, CONTEXT).link.url.partition("?")[2] for sent in story.to(destination)]
 
 
+@pytest.mark.slow
 def test_the_other_team_is_not_acknowledged_even_after_a_restart():
     story, name = two_teams()
     story.act("acknowledge", name, services=("blog",))
@@ -106,6 +107,7 @@ class NoResults:
         await asyncio.Event().wait()
 
 
+@pytest.mark.slow
 async def test_the_api_and_the_command(tmp_path):
     story = Story({"blog": {}, "shop": {}, "wiki": {"page_after": "2m"}})
     story.run(30, down("blog", "shop", "wiki"))

@@ -220,6 +220,7 @@ def test_the_late_timeouts_of_a_blip_are_not_a_chronic_fault(end: float) -> None
     assert simulate(Scenario(services=services, seconds=120, faults=faults, locations=4), fast=True).messages == []
 
 
+@pytest.mark.slow
 def test_a_silenced_service_that_returns_to_an_open_incident_notifies_nobody() -> None:
     faults = (Fault(10, 30, 0, "error"), Fault(10, 260, 1, "error"), Fault(100, 260, 0, "error"))
     run = simulate(Scenario(services=({}, {}), seconds=250, faults=faults, silences=(Silence(90, 900, 0),)), fast=True)

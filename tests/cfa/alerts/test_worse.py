@@ -27,6 +27,7 @@ def with_failing_sitemap():
     return story
 
 
+@pytest.mark.slow
 def test_an_acknowledged_alert_pages_at_once_and_loses_its_acknowledgement():
     story = with_failing_sitemap()
     acknowledge(story)
@@ -38,6 +39,7 @@ def test_an_acknowledged_alert_pages_at_once_and_loses_its_acknowledgement():
     assert "This has got worse since the last page." in story.text(page)
 
 
+@pytest.mark.slow
 def test_both_keys_stay_open_until_the_service_recovers():
     story = with_failing_sitemap()
     acknowledge(story)
@@ -49,6 +51,7 @@ def test_both_keys_stay_open_until_the_service_recovers():
     assert story.to("pagerduty")[-1].events == (("resolve", ""), ("resolve", ".page-2"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restarts", [False, True])
 def test_an_unacknowledged_alert_gets_an_update_and_a_page_two_minutes_after_the_first(restarts):
     story = with_failing_sitemap()
@@ -59,6 +62,7 @@ def test_an_unacknowledged_alert_gets_an_update_and_a_page_two_minutes_after_the
     assert story.news() == [("trigger", "down", 3), ("update", "worse", 33), ("trigger", "worse", 123)]
 
 
+@pytest.mark.slow
 def test_an_acknowledgement_after_the_update_prevents_the_page():
     story = with_failing_sitemap()
     story.run(20, failing("sitemap", "pay"))
@@ -67,6 +71,7 @@ def test_an_acknowledgement_after_the_update_prevents_the_page():
     assert pages(story) == [("down", 3)]
 
 
+@pytest.mark.slow
 def test_a_check_that_works_again_before_the_two_minutes_are_over_does_not_page():
     story = with_failing_sitemap()
     story.run(20, failing("sitemap", "pay"))
@@ -74,6 +79,7 @@ def test_a_check_that_works_again_before_the_two_minutes_are_over_does_not_page(
     assert pages(story) == [("down", 3)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("healthy_seconds", "count"), [(500, 2), (700, 3)])
 def test_the_same_check_makes_it_worse_again_only_after_ten_minutes(healthy_seconds, count):
     story = with_failing_sitemap()
@@ -84,6 +90,7 @@ def test_the_same_check_makes_it_worse_again_only_after_ten_minutes(healthy_seco
     assert len(pages(story)) == count
 
 
+@pytest.mark.slow
 def test_a_database_and_five_dependants_with_slow_checks_are_one_page():
     def dependant(name):
         checks = [{"url": f"http://{name}.example/{every}", "every": f"{every}s"} for every in (5, 30, 60)]
@@ -106,6 +113,7 @@ def test_one_acknowledged_address_does_not_hide_all_three():
     assert pages(story) == [("down", 3), ("worse", 63)]
 
 
+@pytest.mark.slow
 def test_a_rolling_restart_of_ten_addresses_is_one_page():
     story = AddressStory(10)
     story.fail(20, [0])
@@ -123,6 +131,7 @@ def test_a_needed_service_explains_a_failure_only_if_half_of_its_requests_fail(a
     assert story.news()[-1] == (("update", "follows", 63) if is_explained else ("trigger", "down", 63))
 
 
+@pytest.mark.slow
 def test_a_follower_pages_once_its_cause_has_narrowed_to_one_address():
     story = AddressStory(3, shop={"needs": "db"})
     story.fail(60, [0, 1, 2])
@@ -131,6 +140,7 @@ def test_a_follower_pages_once_its_cause_has_narrowed_to_one_address():
     assert [reason for reason, _ in pages(story)] == ["down", "outlasted_cause"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds_later", "kind"), [(280, "update"), (320, "trigger")])
 def test_a_needed_service_explains_only_a_failure_that_begins_within_five_minutes(seconds_later, kind):
     story = Story({"db": {}, "shop": {"needs": "db"}})
@@ -139,6 +149,7 @@ def test_a_needed_service_explains_only_a_failure_that_begins_within_five_minute
     assert story.kinds() == ["trigger", kind]
 
 
+@pytest.mark.slow
 def test_the_end_of_an_overrun_window_is_one_page_for_the_database():
     apps = {f"app-{number}": {"needs": "db"} for number in range(5)}
     story = Story({"db": {"every": "10s"}, **apps}, notify=[PAGER])
@@ -149,6 +160,7 @@ def test_the_end_of_an_overrun_window_is_one_page_for_the_database():
     assert story.text(page).startswith("PAGE db: HTTP 500; 5 services fail with it")
 
 
+@pytest.mark.slow
 def test_a_return_does_not_join_an_incident_only_because_they_once_failed_together():
     story = Story({"pay": {}, "shop": {}})
     story.address_of = lambda _: "10.0.0.1"
@@ -160,6 +172,7 @@ def test_a_return_does_not_join_an_incident_only_because_they_once_failed_togeth
     assert sorted(incident.services for incident in open_incidents) == [("pay",), ("shop",)]
 
 
+@pytest.mark.slow
 def test_a_service_keeps_its_own_page_open_while_it_follows_a_cause_and_outlasts_it():
     story = Story({"db": {}, "shop": THREE_CHECKS | {"needs": "db"}}, notify=[PAGER])
     story.run(30, failing("sitemap"))
@@ -187,6 +200,7 @@ def test_a_service_that_pages_just_before_its_cause_is_labelled_with_it():
     assert causes_in_alertmanager(story) == {"db": None, "shop": "db"}
 
 
+@pytest.mark.slow
 def test_a_cause_that_is_only_being_watched_neither_inhibits_nor_heads_a_page():
     story = Story({"db": {}, "shop": {"needs": "db"}}, notify=[ALERTMANAGER])
     story.run(20, down("db", "shop"))
@@ -197,6 +211,7 @@ def test_a_cause_that_is_only_being_watched_neither_inhibits_nor_heads_a_page():
     assert story.text(story.to()[-1]).startswith("PAGE shop: HTTP 500")
 
 
+@pytest.mark.slow
 def test_a_pending_follower_pages_if_its_cause_narrows_before_it_fires():
     story = AddressStory(3, blog={"needs": "db"}, shop={"needs": "db", "page_after": "30s"})
     story.fail(60, [0, 1, 2])
@@ -205,6 +220,7 @@ def test_a_pending_follower_pages_if_its_cause_narrows_before_it_fires():
     assert pages(story) == [("down", 3), ("down", 90)]
 
 
+@pytest.mark.slow
 def test_another_team_gets_one_page_for_the_dependants_that_may_have_been_down_by_then():
     apps = {name: {"needs": "db", "every": "60s", "team": "apps"} for name in ("blog", "wiki")}
     apps["shop"] = {"needs": "db", "team": "apps"}
@@ -219,6 +235,7 @@ def test_another_team_gets_one_page_for_the_dependants_that_may_have_been_down_b
     ]
 
 
+@pytest.mark.slow
 def test_a_restart_does_not_renew_the_five_minutes_in_which_a_needed_service_explains_a_failure():
     story = Story({"db": {}, "shop": {"needs": "db"}})
     story.run(400, down("db"))
@@ -229,6 +246,7 @@ def test_a_restart_does_not_renew_the_five_minutes_in_which_a_needed_service_exp
     assert pages(story) == [("down", 3), ("down", 493)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds_later", [0, 30])
 @pytest.mark.parametrize("is_acknowledged", [False, True])
 def test_a_team_that_has_waited_for_anothers_database_is_woken_if_that_was_not_all(seconds_later, is_acknowledged):
@@ -242,6 +260,7 @@ def test_a_team_that_has_waited_for_anothers_database_is_woken_if_that_was_not_a
     assert story.to("shop-pagerduty")[-1].held == (("", ".page-2") if is_woken else ("",))
 
 
+@pytest.mark.slow
 def test_whoever_has_taken_both_the_database_and_the_shop_is_not_paged_again():
     story = Story({"db": {}, "shop": {"needs": "db"}})
     story.run(30, down("db", "shop"))
@@ -261,6 +280,7 @@ def test_the_acknowledgement_of_one_return_does_not_cover_the_next():
     assert [reason for _, reason, _ in story.news()[2:]] == ["returned", "acknowledged"] * 2
 
 
+@pytest.mark.slow
 def test_a_team_that_has_waited_for_anothers_database_is_woken_during_a_return_too():
     story = Story({"db": team("platform"), "shop": {"needs": "db", **team("web")}})
     story.run(20, down("db", "shop"))
@@ -271,6 +291,7 @@ def test_a_team_that_has_waited_for_anothers_database_is_woken_during_a_return_t
     assert [reason for reason, _ in pages(story, "shop-webhook")] == ["down", "outlasted_cause"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("given_second", "count"), [(25, 2), (50, 1)])
 def test_an_acknowledgement_that_is_read_late_covers_what_was_known_when_it_was_given(given_second, count):
     story = Story({"db": team("platform"), "shop": {"needs": "db", **team("web")}})
@@ -281,6 +302,7 @@ def test_an_acknowledgement_that_is_read_late_covers_what_was_known_when_it_was_
     assert len(pages(story, "shop-webhook")) == count
 
 
+@pytest.mark.slow
 def test_the_end_of_a_chain_pages_although_its_own_team_had_the_middle():
     web = {"api": {"needs": "db", "team": "web"}, "shop": {"needs": "api", "team": "web"}}
     story = Story({"db": team("platform"), **web}, teams={"web": team("web")})
@@ -290,6 +312,7 @@ def test_the_end_of_a_chain_pages_although_its_own_team_had_the_middle():
     assert [reason for reason, _ in pages(story, "team-web-webhook")] == ["down", "outlasted_cause"]
 
 
+@pytest.mark.slow
 def test_a_follower_has_time_to_reconnect_to_a_database_that_comes_back_zone_by_zone():
     story = AddressStory(3, shop={"needs": "db", **team("web")})
     story.fail(30, [0, 1, 2], down("shop"))
@@ -299,6 +322,7 @@ def test_a_follower_has_time_to_reconnect_to_a_database_that_comes_back_zone_by_
     assert pages(story, "shop-webhook") == [("down", 3)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("owner", "reasons"), [("web", ["down", "outlasted_cause"]), ("platform", ["down"])])
 def test_one_acknowledgement_for_all_covers_an_outlasting_service_only_within_the_causes_team(owner, reasons):
     story = Story({"db": team("platform"), "shop": {"needs": "db", **team(owner)}})
@@ -308,6 +332,7 @@ def test_one_acknowledgement_for_all_covers_an_outlasting_service_only_within_th
     assert [reason for reason, _ in pages(story)] == reasons
 
 
+@pytest.mark.slow
 def test_a_late_follower_that_outlasts_its_cause_wakes_a_pager_whose_acknowledgement_is_not_known():
     story = Story({"db": team("platform"), "shop": {"needs": "db", "notify": [PAGER, team("web")["notify"]]}})
     story.run(30, down("db"))

@@ -150,6 +150,7 @@ async def test_a_slow_ledger_delays_no_request_and_a_dead_one_gives_no_figures(t
     assert (figures["locations"], figures["ledgers_missing"]) == (None, [down])
 
 
+@pytest.mark.slow
 def test_the_reports_locations_add_up_and_show_unobserved_time(tmp_path):
     """az2 is untrusted for two hours, az3 never reports, and neither is to probe mail."""
     starts = range(DAY.start, DAY.end, 300)
@@ -174,6 +175,7 @@ def test_the_time_between_rare_probes_is_observed():
     assert [line.unobserved_minutes for line in report_of(rows, every=3600).locations if line.scope] == [60]
 
 
+@pytest.mark.slow
 def test_a_report_of_one_location_has_no_table_of_locations():
     report = report_of([row("az1", "mail", DAY.start, 5)])
     report = replace(report, locations=tuple(line for line in report.locations if line.location == "az1"))

@@ -114,6 +114,7 @@ async def test_a_web_page_cannot_act_through_the_operators_browser(tmp_path: Pat
         assert (await ask("POST", "/v1/silences", data=b"{}", headers={"Content-Type": "text/plain"}))[0] == 415
 
 
+@pytest.mark.slow
 async def test_actions_are_rate_limited(tmp_path: Path) -> None:
     """A runaway loop gets 429."""
     async with running_api(tmp_path) as ask:

@@ -16,6 +16,7 @@ from tests.collector import samples
 from tests.ports import free_port
 
 
+@pytest.mark.slow
 async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: Path) -> None:
     """Unobserved steps are null, and a ledger that is down is named."""
     now, down = time.time(), f"http://127.0.0.1:{free_port()}"
@@ -38,6 +39,7 @@ async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: P
             assert (await get(config, "/v1/history?service=shop&range=1y"))[0] == 400
 
 
+@pytest.mark.slow
 async def test_recent_history_has_short_steps_and_counts_by_location(tmp_path: Path) -> None:
     now = int(time.time()) // 10 * 10
     async with collector(tmp_path / "a") as a, engine(config_for(tmp_path, a.base)) as config:

@@ -59,6 +59,7 @@ def fresh() -> CounterSet:
     return CounterSet(Objective(0.999, {"a1": 0.99}), 1.0, PATTERN)
 
 
+@pytest.mark.slow
 def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
     """The state is saved and restored after each tick, and compared with that of an uninterrupted run."""
     feeding = FeedBuilder()
@@ -81,6 +82,7 @@ def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
     assert decision_state(fleet) == decision_state(whole)
 
 
+@pytest.mark.slow
 def test_an_incomplete_checkpoint_leaves_the_previous_one_readable(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

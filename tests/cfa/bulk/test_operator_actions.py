@@ -73,6 +73,7 @@ async def run_script(folder: Path, *script: tuple[int, str, dict[str, Any]]) -> 
     return outcome(folder, await run_pipeline(folder, operators, operators.of))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scope", [{"table": "orders-*"}, {"region": "local"}])
 async def test_a_silenced_table_pages_nobody(tmp_path: Path, scope: dict[str, str]) -> None:
     """The incident lies within the silence, so it is recorded but not sent."""
@@ -83,6 +84,7 @@ async def test_a_silenced_table_pages_nobody(tmp_path: Path, scope: dict[str, st
     assert [line for line in lines(incident) if line[0] == "muted"] != []
 
 
+@pytest.mark.slow
 async def test_a_silence_of_another_table_or_of_a_zone_mutes_nothing(tmp_path: Path) -> None:
     """A table spans all zones."""
     found = await run_script(
@@ -91,6 +93,7 @@ async def test_a_silence_of_another_table_or_of_a_zone_mutes_nothing(tmp_path: P
     assert webhook_messages(found) == [("resolve", 1), ("trigger", 1)]
 
 
+@pytest.mark.slow
 async def test_an_open_incident_pages_when_its_silence_ends(tmp_path: Path) -> None:
     """Its resolution is sent too."""
     found = await run_script(tmp_path, (3, *silence("s-1", BEGIN + 80.0, table="orders-7")))
@@ -107,6 +110,7 @@ ACTIONS: tuple[tuple[int, str, dict[str, Any]], ...] = (
 )
 
 
+@pytest.mark.slow
 async def test_acknowledgements_and_notes_are_recorded(tmp_path: Path) -> None:
     """The acknowledgement is also sent to whoever was paged."""
     found = await run_script(tmp_path, *ACTIONS)
@@ -119,6 +123,7 @@ async def test_acknowledgements_and_notes_are_recorded(tmp_path: Path) -> None:
     assert webhook_messages(found) == [("resolve", 1), ("trigger", 1), ("update", 1)]
 
 
+@pytest.mark.slow
 async def test_a_table_that_keeps_failing_after_a_manual_resolve_opens_a_new_incident(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -195,6 +200,7 @@ async def test_an_action_is_in_the_tables_incident_when_the_api_responds(tmp_pat
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
+@pytest.mark.slow
 async def test_an_open_incident_is_kept_while_a_lost_checkpoint_is_rebuilt(tmp_path: Path) -> None:
     """It is still the same incident after the counters have been read again."""
     entries, feeding = story()
@@ -216,6 +222,7 @@ async def test_an_open_incident_is_kept_while_a_lost_checkpoint_is_rebuilt(tmp_p
     assert (none, again, after) == ([], [opened], [opened])
 
 
+@pytest.mark.slow
 async def test_a_silence_that_ends_after_the_last_failure_releases_no_page(tmp_path: Path) -> None:
     """The failures end at 90 s, and the incident stays open until the recovery is certain."""
     found = await run_script(tmp_path, (0, *silence("s-1", BEGIN + 95.0, table="orders-7")))

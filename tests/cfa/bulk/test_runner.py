@@ -27,6 +27,7 @@ def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
+@pytest.mark.slow
 async def test_each_destination_gets_one_page_and_one_resolve(tmp_path: Path) -> None:
     entries, feeding = story()
     found = outcome(tmp_path, await run_pipeline(tmp_path, Collector(entries, feeding)))
@@ -39,6 +40,7 @@ async def test_each_destination_gets_one_page_and_one_resolve(tmp_path: Path) ->
     assert [(one["scope"], one["state"]) for one in found["incidents"]] == [({"table": "orders-7"}, "closed")]
 
 
+@pytest.mark.slow
 async def test_a_page_in_a_checkpoint_of_version_2_is_not_sent_again(tmp_path: Path) -> None:
     """Release 7a433890 wrote the checkpoint and the database after 15 entries of the story, with the page open."""
     shutil.unpack_archive(Path(__file__).parents[2] / "recordings/engine_snapshots/counters.2.zip", tmp_path)
@@ -53,6 +55,7 @@ async def test_a_page_in_a_checkpoint_of_version_2_is_not_sent_again(tmp_path: P
     assert (found["told"], found["views"]) == (new["told"], new["views"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ahead", [5, 14])
 async def test_a_clock_that_is_set_back_hides_no_failure(tmp_path: Path, ahead: int) -> None:
     """Whether it is set back before or during the failure, there is one page, one resolve and exact counts."""
@@ -135,6 +138,7 @@ async def test_entries_that_the_collector_has_dropped_are_reported_as_a_gap_and_
     assert good <= 2 * 40 * (len(entries) - 8)
 
 
+@pytest.mark.slow
 async def test_an_unusable_checkpoint_is_moved_aside(tmp_path: Path) -> None:
     """The windows are lost, but evaluation continues. The files are kept for diagnosis."""
     entries, feeding = story()
@@ -145,6 +149,7 @@ async def test_an_unusable_checkpoint_is_moved_aside(tmp_path: Path) -> None:
     assert any(name.startswith("tables.unusable-") for name in os.listdir(tmp_path))  # noqa: PTH208 -- not in a coroutine
 
 
+@pytest.mark.slow
 async def test_queries_list_tables_by_burn_rate_find_one_by_name_and_explain_errors(tmp_path: Path) -> None:
     from aiohttp import web
     from aiohttp.test_utils import TestClient, TestServer

@@ -7,6 +7,7 @@ minute. Only the sitemap of shop fails, and somebody has acknowledged that.
 import zlib
 
 import msgspec
+import pytest
 
 from cfa.engine.evaluator import Evaluator
 from cfa.state.older_notifications import decode_notification
@@ -30,6 +31,7 @@ def upgraded():
     return story, next(message.labels for message in messages if message.destination == "alertmanager")
 
 
+@pytest.mark.slow
 def test_the_shared_alert_is_kept_until_its_last_service_recovers():
     story, labels = upgraded()
     story.run(200, lambda probe: probe.check in ("blog", "sitemap"))

@@ -50,6 +50,7 @@ async def test_each_incidents_messages_arrive_in_order_although_attempts_fail(tm
     assert all(page["delivered_at"] and page["last_error"] is None for page in pages)
 
 
+@pytest.mark.slow
 async def test_a_hanging_destination_delays_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its attempts end at their deadline."""
     monkeypatch.setattr(worker, "UNANSWERED_SECONDS", 0.05)
@@ -222,6 +223,7 @@ async def test_after_a_partial_delivery_only_the_remaining_recipients_are_retrie
     assert place.taken == ["", "ben"]
 
 
+@pytest.mark.slow
 async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A delivered page is marked as soon as there is room, and is not sent again meanwhile."""
     place, tries = FakeDestination("hook"), []

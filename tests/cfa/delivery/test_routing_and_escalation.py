@@ -77,6 +77,7 @@ def received(place: FakeDestination, name: str = "i-a") -> list[str]:
     return [key.split("/")[1] for key in place.taken if key.startswith(f"{name}/")]
 
 
+@pytest.mark.slow
 async def test_an_undelivered_page_goes_to_the_fallback_after_the_delay(tmp_path: Path) -> None:
     """The fallback also gets the resolution, and the first destination gets both when it is back."""
     settings = config(
@@ -154,6 +155,7 @@ async def test_a_page_that_nobody_acknowledges_is_escalated_once(tmp_path: Path)
     assert received(oncall) == ["trigger", "update", "resolve"]
 
 
+@pytest.mark.slow
 async def test_the_heartbeat_is_withheld_while_the_only_destination_is_broken(tmp_path: Path) -> None:
     oncall = UnavailableDestination("oncall")
     with EngineDatabase(tmp_path / "s") as database:
@@ -169,6 +171,7 @@ async def test_the_heartbeat_is_withheld_while_the_only_destination_is_broken(tm
             assert not rig.dispatch.can_reach_nobody()
 
 
+@pytest.mark.slow
 async def test_a_broken_destination_opens_an_incident_that_is_sent_to_the_others(tmp_path: Path) -> None:
     """It opens when a page has been undelivered for too long, and closes when the destination works."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
@@ -232,6 +235,7 @@ async def test_a_broken_destination_resolved_by_hand_reopens_only_for_new_pages(
     assert received(oncall, broken.id) == []
 
 
+@pytest.mark.slow
 async def test_fallbacks_and_escalations_are_not_duplicated_by_a_restart(tmp_path: Path) -> None:
     settings = config(
         {"name": "oncall", "fallback": "chat", "fallback_after_seconds": 5, "broken_after_seconds": 8},

@@ -44,6 +44,7 @@ def recipients(messages):
     return {each.destination for each in messages} - {"log"}
 
 
+@pytest.mark.slow
 def test_an_acknowledgement_stops_only_the_escalation_of_its_team():
     story = Story(SERVICES, teams=TEAMS)
     story.run(30, down("db", "blog"))

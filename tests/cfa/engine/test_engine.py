@@ -317,6 +317,7 @@ async def test_the_state_of_an_incident_never_goes_back_during_a_replay(tmp_path
         assert (database.open_incidents(), stored_messages(database)) == ([], EXPECTED_MESSAGES)
 
 
+@pytest.mark.slow
 async def test_a_full_disk_is_named_and_loses_no_page(tmp_path: Path) -> None:
     """The engine blames its own disk, not the collector, and pages when there is room."""
     with EngineDatabase(tmp_path / "s") as database:

@@ -200,6 +200,7 @@ def test_results_that_were_never_counted_are_not_subtracted() -> None:
     assert all(row.windows["5m"].good > 0 for row in availability_view(evaluator, evaluator.at))
 
 
+@pytest.mark.slow
 def test_a_snapshot_with_negative_counts_still_has_a_status() -> None:
     """Earlier versions could subtract counts twice. Such a window is unobserved, and the rest is shown."""
     evaluator, _ = evaluate(World().run(5))

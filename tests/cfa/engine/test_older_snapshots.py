@@ -161,6 +161,7 @@ def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
     assert story.messages() == [("resolve", 250), ("resolve", 250)]
 
 
+@pytest.mark.slow
 def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
     """Until version 12 they belonged to the incident. The messages are those that release 7a433890 went on to send.
 

@@ -19,6 +19,7 @@ def pause(story, seconds):
     story.evaluator.started_at = START + story.second
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing_seconds", [0, 20])
 def test_days_in_which_nothing_was_probed_are_cut_out_of_an_outage(failing_seconds):
     story = StatusStory({"shop": {}})
@@ -33,6 +34,7 @@ def test_days_in_which_nothing_was_probed_are_cut_out_of_an_outage(failing_secon
     assert len(tickets) == 2
 
 
+@pytest.mark.slow
 async def test_a_gap_that_is_noticed_at_its_end_is_told_in_the_past_tense(tmp_path):
     async with company_in(tmp_path) as company:
         company.skip(39)
@@ -43,6 +45,7 @@ async def test_a_gap_that_is_noticed_at_its_end_is_told_in_the_past_tense(tmp_pa
     assert all_clear.startswith("RESOLVED monitoring: back after 40 s")
 
 
+@pytest.mark.slow
 def test_a_reboot_is_no_downtime():
     story = StatusStory({"shop": {}})
     story.run(20, down("shop"))

@@ -48,6 +48,7 @@ def places_of(name, stored, path=()):
             yield from places_of(name, value, (*path, key))
 
 
+@pytest.mark.slow
 def test_an_acknowledged_outage_continues_under_the_new_name():
     story = Story({"shop": CHECKS})
     story.run(10)
@@ -67,6 +68,7 @@ def test_an_acknowledged_outage_continues_under_the_new_name():
     assert story.kinds() == [*sent, "resolve"]
 
 
+@pytest.mark.slow
 def test_no_part_of_a_snapshot_keeps_the_former_name():
     story = Story({"shop": CHECKS | JOB | {"slow": "500ms"}, "blog": {"needs": "shop"}})
     story.maintain("shop", 5)

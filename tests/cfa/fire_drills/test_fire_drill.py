@@ -192,6 +192,7 @@ async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> Non
         assert len(database.fire_drills(10)) == 1
 
 
+@pytest.mark.slow
 async def test_a_late_drill_opens_a_ticket_until_a_drill_is_on_time(tmp_path: Path) -> None:
     """The ticket opens when the objective is missed. Undelivered messages are abandoned."""
     with EngineDatabase(tmp_path / "cfa.sqlite") as database:
@@ -209,6 +210,7 @@ async def test_a_late_drill_opens_a_ticket_until_a_drill_is_on_time(tmp_path: Pa
         assert (world.last["passed"], database.open_incidents()) == (True, [])
 
 
+@pytest.mark.slow
 async def test_a_resolved_ticket_reopens_only_for_the_next_late_drill(tmp_path: Path) -> None:
     with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         world = World(database)
@@ -278,6 +280,7 @@ async def ask(config: CfaConfig, path: str, **body: str) -> tuple[int, Any]:
         return answer.status, await answer.json()
 
 
+@pytest.mark.slow
 async def test_a_drill_can_be_started_over_http(tmp_path: Path) -> None:
     """A webhook gets it within a second. It is timed, and ends when it is acknowledged."""
     collector, receiver = FakeCollector(), Receiver()

@@ -23,6 +23,7 @@ def run(story, until, **outages):
     story.run(until - story.second, fails, step=5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("every", "db", "shop", "paged_at"),
     [

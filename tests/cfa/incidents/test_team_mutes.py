@@ -47,6 +47,7 @@ async def downtimes(company):
     return {each["name"]: each["downtime_seconds"] for each in (await status_page(company))["services"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_killed", [False, True])
 @pytest.mark.parametrize("kind", ["silences", "maintenance"])
 async def test_a_service_that_joins_is_muted_and_one_that_leaves_pages(company, kind, is_killed):
@@ -64,6 +65,7 @@ async def test_a_service_that_joins_is_muted_and_one_that_leaves_pages(company, 
     assert await company.actions() == [("mute", "ada"), ("mute", "fivenines")]
 
 
+@pytest.mark.slow
 async def test_the_window_of_a_removed_team_covers_nothing_until_the_team_is_back(company):
     await mute_ops(company, exclude=True)
     await reconfigure(company, dict.fromkeys(BEFORE, WEB))
@@ -80,6 +82,7 @@ async def test_the_window_of_a_removed_team_covers_nothing_until_the_team_is_bac
     assert (await listed_window(company)).scope == {"service": "db,queue"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pause", [10, DAY], ids=["same window", "next window"])
 async def test_downtime_is_excluded_for_the_services_that_the_team_had_at_the_time(company, pause):
     await mute_ops(company, exclude=True, repeat="daily")
@@ -102,6 +105,7 @@ async def test_downtime_is_excluded_for_the_services_that_the_team_had_at_the_ti
     assert [each["services"] for each in past] == ([["db", "queue", "blog"]] if pause == DAY else [])
 
 
+@pytest.mark.slow
 async def test_an_outage_across_the_change_is_divided_there(company):
     await mute_ops(company, exclude=True)
     await company.run(40, *BEFORE)
@@ -111,6 +115,7 @@ async def test_an_outage_across_the_change_is_divided_there(company):
     assert await downtimes(company) == pytest.approx({"db": 0, "queue": 20, "blog": 40}, abs=1)
 
 
+@pytest.mark.slow
 async def test_a_window_follows_a_rename_and_the_services_that_need_the_team(company):
     await mute_ops(company, exclude=True)
     await reconfigure(company, {"pg": OPS | {"was": "db"}, "queue": OPS, "blog": WEB})
@@ -121,6 +126,7 @@ async def test_a_window_follows_a_rename_and_the_services_that_need_the_team(com
     assert (await listed_window(company)).needs == {"pg": ["blog"]}
 
 
+@pytest.mark.slow
 async def test_a_mute_of_named_services_keeps_them(company):
     await mute_ops(company, scope={"service": "db,queue"})
     await reconfigure(company, SWAPPED)
@@ -136,6 +142,7 @@ async def test_a_revision_does_not_move_the_clock_past_results_that_may_wait(com
     assert company.alarm.engine.evaluator.at == evaluated_until
 
 
+@pytest.mark.slow
 async def test_old_revisions_are_kept_as_long_as_their_repeating_window(company):
     await mute_ops(company, repeat="daily")
     await reconfigure(company, SWAPPED)
@@ -148,6 +155,7 @@ async def test_old_revisions_are_kept_as_long_as_their_repeating_window(company)
     assert await company.actions() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scope", [OPS, {"service": "queue,db"}])
 async def test_a_rename_does_not_turn_planned_work_into_an_incident(company, scope):
     await mute_ops(company, scope=scope, exclude=True)

@@ -392,6 +392,7 @@ async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> Non
         assert api.current_status().incidents_open == 1
 
 
+@pytest.mark.slow
 @given(st.text(max_size=20), st.text(max_size=20))
 def test_any_text_is_either_rejected_or_stored_unchanged(by: str, text: str) -> None:
     """A note has a text, and an author whose name can be printed."""

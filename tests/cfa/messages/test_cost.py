@@ -24,6 +24,7 @@ def test_each_team_reads_the_cost_of_its_own_service() -> None:
     assert "Cost: down 40 s; 30 days allow 43 min 12 s" in text_of(story, "shop")
 
 
+@pytest.mark.slow
 def test_a_ticket_about_one_location_costs_nothing() -> None:
     story = Story({"shop": {}}, locations=ZONES)
     story.run(130, lambda probe: probe.location == "az1")
@@ -49,6 +50,7 @@ def test_an_incident_that_stays_open_says_that_the_service_has_recovered() -> No
     assert "Cost so far: down 20 s;" in text_of(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every", [1, 10, 60])
 @pytest.mark.parametrize("seconds_down_after_start", [0, 33, 180])
 def test_every_cost_around_a_pause_of_fivenines_is_the_services_downtime(every, seconds_down_after_start) -> None:

@@ -39,6 +39,7 @@ def after_a_blip(gap, **options):
     return story
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("locations", [ZONES[:1], ZONES])
 @pytest.mark.parametrize("gap", [35, 52])
 def test_an_outage_after_a_blip_is_down_from_its_own_start(gap, locations):
@@ -62,6 +63,7 @@ def test_a_healthy_check_does_not_make_the_outage_of_another_partial():
     assert compose(page, MessageContext(CONSOLE)).lead.startswith(f"Failing since {clock(45)}")
 
 
+@pytest.mark.slow
 def test_a_stray_failure_leaves_an_outage_total_and_lasting_ones_do_not():
     story = after_a_blip(35)
     story.run(10, lambda probe: probe.second == 108)
@@ -70,6 +72,7 @@ def test_a_stray_failure_leaves_an_outage_total_and_lasting_ones_do_not():
     assert current(story).title == PARTIAL
 
 
+@pytest.mark.slow
 def test_a_partial_failure_stays_partial_through_short_runs_and_after_its_end():
     story = Story({"shop": {"page_after": "30s"}})
     story.run(70, every_third)

@@ -1,5 +1,7 @@
 """The times and states in messages are those of the outages, and not of the alerts or incidents that outlast them."""
 
+import pytest
+
 from tests.cfa.detectors.checks.story import AddressStory, Story, down, team
 from tests.cfa.services.board_support import rows
 from tests.cfa.world import START
@@ -15,12 +17,14 @@ def flapping_shop():
     return story
 
 
+@pytest.mark.slow
 def test_a_return_is_dated_from_its_own_start():
     story = flapping_shop()
     assert "Down again since 16:01:20 UTC (2 min" in story.text(story.to()[-1])
     assert int(rows(story.evaluator)["shop"]["since"] - START) == 80
 
 
+@pytest.mark.slow
 def test_the_all_clear_of_a_flapping_service_gives_its_last_outage():
     story = flapping_shop()
     story.run(620)
@@ -37,6 +41,7 @@ def test_a_service_is_healthy_since_its_own_recovery():
     assert [rows(story.evaluator)[name]["since"] - START for name in ("db", "shop")] == [20, 80]
 
 
+@pytest.mark.slow
 def test_a_chronic_failure_is_over_once_ten_failures_have_not_come():
     story = Story({"shop": {}})
     story.run(1200, lambda probe: probe.second % 30 == 0)
@@ -97,6 +102,7 @@ def test_a_page_says_that_earlier_blips_made_it_early():
     assert "early" not in update
 
 
+@pytest.mark.slow
 def test_a_page_for_a_worse_outage_says_what_got_worse_and_when():
     story = Story(
         {"shop": {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("map", "pay")]}}
@@ -108,6 +114,7 @@ def test_a_page_for_a_worse_outage_says_what_got_worse_and_when():
     assert expected in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_each_update_says_first_what_has_changed():
     story = Story({"db": {}, "shop": {"needs": "db"}})
     story.run(60, down("db"))
@@ -122,6 +129,7 @@ def test_each_update_says_first_what_has_changed():
     assert "shop  recovered at 16:02:00 UTC" in recovered
 
 
+@pytest.mark.slow
 def test_a_chronic_page_gives_the_true_share_and_covers_it_until_it_grows():
     story = Story({"shop": {"page_after": "120s"}})
     story.run(900, lambda probe: probe.second % 10 == 0)
@@ -132,6 +140,7 @@ def test_a_chronic_page_gives_the_true_share_and_covers_it_until_it_grows():
     assert story.news()[-1][:2] == ("trigger", "partial_failure")
 
 
+@pytest.mark.slow
 def test_services_that_recover_seconds_apart_share_an_update():
     up_from = {"api": 60, "blog": 61, "shop": 62, "wiki": 63, "db": 999}
     story = Story({name: {} for name in up_from})
@@ -141,6 +150,7 @@ def test_services_that_recover_seconds_apart_share_an_update():
     assert "blog, shop and wiki are back." in second
 
 
+@pytest.mark.slow
 def test_a_restart_does_not_change_since_when_a_service_is_down_everywhere():
     story = AddressStory(3)
     story.fail(60, [0])
@@ -152,6 +162,7 @@ def test_a_restart_does_not_change_since_when_a_service_is_down_everywhere():
     assert "db has been down everywhere since 16:01:00 UTC" in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_a_team_that_was_told_to_start_with_the_database_learns_once_that_it_is_back():
     story = Story({"db": team("platform"), "pay": {"needs": "db", **team("payments")}})
     story.run(20, down("db", "pay"))

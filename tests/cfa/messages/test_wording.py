@@ -70,6 +70,7 @@ def test_incidents_of_older_releases_get_the_same_kind_of_title() -> None:
             assert title_of(old) == title_of(notification.incident), name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reason", sorted(REASONS))
 def test_the_longest_page_for_one_service_keeps_its_limits_and_its_links(reason: str) -> None:
     own = {"title": "Der Laden an der Ecke " * 2, "owner": "a b c d e f g h " * 3, "runbook": "https://wiki.example/a"}
@@ -107,6 +108,7 @@ def test_a_response_cannot_add_lines_or_control_the_terminal() -> None:
     assert text.replace("\n", "").isprintable()
 
 
+@pytest.mark.slow
 def test_a_check_is_still_healthy_only_if_it_has_succeeded_since_the_outage_began() -> None:
     checks = ["http://shop.example/cart", {"url": "http://shop.example/health", "every": "60s"}]
     story = Story({"shop": {"checks": checks, "remind": "1m"}})

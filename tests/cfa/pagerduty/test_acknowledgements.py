@@ -46,6 +46,7 @@ def troubles():
 # --- When PagerDuty is asked ---
 
 
+@pytest.mark.slow
 async def test_an_acknowledgement_is_read_within_30_seconds_and_ends_the_questions(site):
     await start(site, TWO_SERVICES)
     await site.run(10, "shop", "blog")
@@ -58,6 +59,7 @@ async def test_an_acknowledgement_is_read_within_30_seconds_and_ends_the_questio
     assert second - first == 30
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("remind", "after"), [("off", 70), ("70s", 600)])
 async def test_pagerduty_is_asked_just_before_an_escalation_or_a_reminder(site, remind, after):
     await start(site, {"shop": {"remind": remind}}, after=after)
@@ -69,6 +71,7 @@ async def test_pagerduty_is_asked_just_before_an_escalation_or_a_reminder(site, 
     assert site.received("boss") == []
 
 
+@pytest.mark.slow
 async def test_an_unacknowledged_page_escalates_and_reminds(site):
     await start(site, {"shop": {"remind": "70s"}})
     await site.run(80, "shop")
@@ -76,6 +79,7 @@ async def test_an_unacknowledged_page_escalates_and_reminds(site):
     assert site.times["chat"][1] - site.times["chat"][0] == 71
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_killed", [False, True])
 async def test_an_escalation_that_became_due_during_a_restart_waits_for_the_answer(site, is_killed):
     await start(site)
@@ -88,6 +92,7 @@ async def test_an_escalation_that_became_due_during_a_restart_waits_for_the_answ
     assert site.received("boss") == []
 
 
+@pytest.mark.slow
 async def test_a_reload_that_adds_the_key_pages_nobody_again(site):
     await start(site, red={"kind": "pagerduty"})
     await site.run(10, "shop")
@@ -102,6 +107,7 @@ async def test_a_reload_that_adds_the_key_pages_nobody_again(site):
 # --- What an answer covers ---
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "status"), [("service_reference", "acknowledged"), ("user_reference", "resolved")])
 async def test_neither_an_integration_nor_a_resolved_incident_acknowledges(site, kind, status):
     await start(site)
@@ -112,6 +118,7 @@ async def test_neither_an_integration_nor_a_resolved_incident_acknowledges(site,
     assert site.received("boss") == ["trigger shop"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "shown"), [("Ann\t\u200dLee", "Ann Lee"), ("", "somebody in PagerDuty")])
 async def test_any_name_can_acknowledge(site, name, shown):
     await start(site)
@@ -121,6 +128,7 @@ async def test_any_name_can_acknowledge(site, name, shown):
     assert site.taken() == {"shop": shown}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("groups_alerts", [False, True])
 async def test_a_newer_page_needs_its_own_acknowledgement(site, groups_alerts):
     site.account.groups_alerts = groups_alerts
@@ -137,6 +145,7 @@ async def test_a_newer_page_needs_its_own_acknowledgement(site, groups_alerts):
     assert site.taken() == {"shop": "Bob"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds_worse", "taken"), [(0, {}), (10, {"shop": "Ann"})])
 async def test_a_worse_outage_is_covered_only_if_its_update_came_first(site, seconds_worse, taken):
     await start(site, TWO_CHECKS)
@@ -148,6 +157,7 @@ async def test_a_worse_outage_is_covered_only_if_its_update_came_first(site, sec
     assert len(site.account.incidents) == (1 if taken else 2)
 
 
+@pytest.mark.slow
 async def test_an_outage_that_has_got_worse_pages_as_soon_as_the_earlier_acknowledgement_is_read(site):
     await start(site, TWO_CHECKS)
     await site.run(10, sitemap)
@@ -157,6 +167,7 @@ async def test_an_outage_that_has_got_worse_pages_as_soon_as_the_earlier_acknowl
     assert site.taken() == {}
 
 
+@pytest.mark.slow
 async def test_a_page_that_is_counted_while_the_answer_is_under_way_is_not_acknowledged(site):
     await start(site, TWO_CHECKS)
     await site.run(10, sitemap)
@@ -169,6 +180,7 @@ async def test_a_page_that_is_counted_while_the_answer_is_under_way_is_not_ackno
     assert site.taken() == {}
 
 
+@pytest.mark.slow
 async def test_a_page_that_is_counted_while_the_action_waits_is_not_acknowledged(site, monkeypatch):
     await start(site, TWO_CHECKS)
     await site.run(10, sitemap)
@@ -194,6 +206,7 @@ async def test_a_page_that_is_counted_while_the_action_waits_is_not_acknowledged
     assert site.taken() == {}
 
 
+@pytest.mark.slow
 async def test_a_service_that_the_page_named_as_pending_is_covered(site):
     await start(site, TWO_SERVICES)
     await site.run(1, "shop")
@@ -203,6 +216,7 @@ async def test_a_service_that_the_page_named_as_pending_is_covered(site):
     assert site.taken() == {"shop": "Ann", "blog": "Ann"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds_before_mute", [0, 40])
 async def test_the_page_after_a_mute_covers_all_the_services_that_it_lists(site, seconds_before_mute):
     await start(site, {"shop": {}, "blog": {"every": "10s"}}, after=600)
@@ -223,6 +237,7 @@ async def test_the_page_after_a_mute_covers_all_the_services_that_it_lists(site,
     assert site.taken() == {"shop": "Ann", "blog": "Ann"}
 
 
+@pytest.mark.slow
 async def test_a_service_that_joins_after_the_acknowledgement_is_not_covered(site):
     await start(site, {"shop": {}, "blog": {"every": "20s"}}, after=90)
     site.story.address_of = lambda _: "192.0.2.1:80"  # a shared address puts both into one incident
@@ -238,6 +253,7 @@ async def test_a_service_that_joins_after_the_acknowledgement_is_not_covered(sit
     assert "blog" in site.received("boss")[0]
 
 
+@pytest.mark.slow
 async def test_an_acknowledged_return_does_not_page_when_it_lasts(site):
     await start(site)
     await site.run(10, "shop")
@@ -249,6 +265,7 @@ async def test_an_acknowledged_return_does_not_page_when_it_lasts(site):
     assert site.received("chat").count("trigger shop") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("team", "own", "other"), [("red", "shop", "blog"), ("blue", "blog", "shop")])
 async def test_one_team_does_not_acknowledge_for_another_with_the_same_dedup_key(site, team, own, other):
     await start(site, TWO_SERVICES, routes=BY_TEAM, blue=site.pager)
@@ -263,6 +280,7 @@ async def test_one_team_does_not_acknowledge_for_another_with_the_same_dedup_key
 # --- A failing API ---
 
 
+@pytest.mark.slow
 async def test_a_hanging_api_delays_only_its_own_escalation_and_by_five_seconds(site):
     site.account.answers.clear()
     await start(site, TWO_SERVICES, routes=BY_TEAM, blue={})
@@ -283,6 +301,7 @@ async def test_a_hanging_request_is_given_up(site, monkeypatch):
     await client.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "tickets"), [(500, 0), (403, 1), (200, 1)])
 async def test_an_error_lets_the_escalation_go(site, status, tickets):
     await start(site)
@@ -295,6 +314,7 @@ async def test_an_error_lets_the_escalation_go(site, status, tickets):
     assert len(troubles()) == 1
 
 
+@pytest.mark.slow
 async def test_a_rate_limit_pauses_the_questions_but_not_the_escalation(site):
     await start(site)
     site.account.refusal = {"status": 429, "headers": {"RateLimit-Reset": "80"}}
@@ -304,6 +324,7 @@ async def test_a_rate_limit_pauses_the_questions_but_not_the_escalation(site):
     assert escalated_after(site) == [41]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("content", [None, "a-mistaken-key"])
 async def test_a_missing_or_rejected_key_is_reported_at_the_start_and_stops_no_page(site, tmp_path, content):
     file = tmp_path / "api-key"
@@ -316,6 +337,7 @@ async def test_a_missing_or_rejected_key_is_reported_at_the_start_and_stops_no_p
     assert escalated_after(site) == [41]
 
 
+@pytest.mark.slow
 async def test_the_report_ends_without_an_outage_once_the_key_works(site, tmp_path):
     file = tmp_path / "api-key"
     await start(site, red={"kind": "pagerduty", "api_url": site.pager["api_url"], "api_key_file": str(file)})

@@ -16,6 +16,7 @@ async def has_ended(company, link):
     return all(reply.has_status_and_text(410, "ended with its outage") for reply in replies)
 
 
+@pytest.mark.slow
 async def test_only_the_button_acknowledges_and_only_once(company):
     link = await company.page("db")
     for method, query in (("GET", ""), ("HEAD", ""), ("GET", "?confirm=true")):
@@ -31,6 +32,7 @@ async def test_only_the_button_acknowledges_and_only_once(company):
     assert links_in(company.got["ops"]) == [link]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_removed", [False, True])
 async def test_the_timeline_names_the_person_or_else_the_destination(company, is_removed):
     session = await company.sign_in("ann")
@@ -41,6 +43,7 @@ async def test_the_timeline_names_the_person_or_else_the_destination(company, is
     assert [each["by"] for each in timeline if each["event"] == "acknowledged"] == [OPS if is_removed else "ann"]
 
 
+@pytest.mark.slow
 async def test_a_link_shows_how_long_its_own_services_have_been_down_by_now(company):
     link = await company.page("db", "blog")
     await company.run(120, "db", "blog")
@@ -49,6 +52,7 @@ async def test_a_link_shows_how_long_its_own_services_have_been_down_by_now(comp
     assert "blog" not in shown.text
 
 
+@pytest.mark.slow
 async def test_an_altered_link_is_refused(company):
     link = await company.page("db", "blog")
     payload, signature = link.split(".")
@@ -59,6 +63,7 @@ async def test_an_altered_link_is_refused(company):
     assert await company.actions() == []
 
 
+@pytest.mark.slow
 async def test_a_link_expires_after_a_day_and_a_reminder_has_a_new_one(company):
     link = await company.page("db")
     await company.wait(DAY - 60, "db")
@@ -71,6 +76,7 @@ async def test_a_link_expires_after_a_day_and_a_reminder_has_a_new_one(company):
     assert company.acknowledged() == {"db": OPS}
 
 
+@pytest.mark.slow
 async def test_in_a_shared_incident_each_team_sees_and_acknowledges_its_own(company):
     failing = ("db", "queue", "blog")
     link = await company.page(*failing)
@@ -85,6 +91,7 @@ async def test_in_a_shared_incident_each_team_sees_and_acknowledges_its_own(comp
     assert company.acknowledged() == {"blog": WEB, "db": OPS, "queue": OPS}
 
 
+@pytest.mark.slow
 async def test_a_link_covers_the_other_services_named_in_its_page(company):
     await company.run(3, "db")
     link = await company.page("db", "queue", "blog")
@@ -95,6 +102,7 @@ async def test_a_link_covers_the_other_services_named_in_its_page(company):
     assert company.acknowledged() == {"db": OPS, "queue": OPS}
 
 
+@pytest.mark.slow
 async def test_a_tap_covers_the_teams_own_follower_until_it_outlasts_its_cause(company):
     link = await company.page("db")
     await company.run(20, "db")
@@ -110,6 +118,7 @@ async def test_a_tap_covers_the_teams_own_follower_until_it_outlasts_its_cause(c
     assert await has_ended(company, link)
 
 
+@pytest.mark.slow
 async def test_a_link_does_not_cover_a_service_that_pages_by_itself_later(company):
     link = await company.page("db")
     await company.run(20, "db")
@@ -136,6 +145,7 @@ async def test_a_link_ends_with_its_outage(company, healthy_seconds, others):
     assert company.acknowledged() == {"db": OPS}
 
 
+@pytest.mark.slow
 async def test_a_link_for_two_services_leaves_out_the_one_that_came_back(company):
     link = await company.page("db", "queue")
     await company.run(30, "db")
@@ -145,6 +155,7 @@ async def test_a_link_for_two_services_leaves_out_the_one_that_came_back(company
     assert company.acknowledged() == {"db": OPS}
 
 
+@pytest.mark.slow
 async def test_the_link_in_the_update_about_a_return_acknowledges_it(company):
     await company.page("db")
     await company.run(30)
@@ -152,6 +163,7 @@ async def test_the_link_in_the_update_about_a_return_acknowledges_it(company):
     assert company.acknowledged() == {"db": OPS}
 
 
+@pytest.mark.slow
 async def test_a_job_has_a_link_for_each_outage(company):
     await company.console("POST", f"{PING}/fail")
     first = await company.page()
@@ -165,6 +177,7 @@ async def test_a_job_has_a_link_for_each_outage(company):
     assert list(company.acknowledged().values()) == [OPS]
 
 
+@pytest.mark.slow
 async def test_an_escalation_by_mail_covers_what_was_escalated(company):
     await company.page("db", "blog")
     await company.wait(610, "db", "blog")
@@ -176,6 +189,7 @@ async def test_an_escalation_by_mail_covers_what_was_escalated(company):
     assert company.acknowledged() == {"db": "managers (mail)"}
 
 
+@pytest.mark.slow
 async def test_each_entry_of_a_digest_has_its_own_link(company):
     own = company.config.destinations
     await company.reload(destinations=tuple(each.model_copy(update={"group_seconds": 30}) for each in own))
@@ -191,6 +205,7 @@ async def test_each_entry_of_a_digest_has_its_own_link(company):
         assert len(company.acknowledged()) == count
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("away_seconds", [120, DAY + 120])
 async def test_a_page_that_was_held_up_arrives_with_a_working_link(tmp_path, away_seconds):
     services = {name: SERVICES[name] | {"remind": "off"} for name in ("db", "queue", "blog")}
@@ -204,6 +219,7 @@ async def test_a_page_that_was_held_up_arrives_with_a_working_link(tmp_path, awa
         assert company.acknowledged() == {"db": OPS, "queue": OPS}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("others", [(), ("queue",)], ids=["alone", "with another"])
 async def test_a_page_that_was_held_up_until_after_a_return_covers_it(company, others):
     company.away.add("ops")
@@ -222,6 +238,7 @@ async def test_a_fire_drill_has_a_working_link(company):
     assert await company.actions() == [("acknowledge", OPS)]
 
 
+@pytest.mark.slow
 async def test_a_link_leaves_out_what_another_team_escalated_later(company):
     (step,) = company.config.escalations
     await company.reload(escalations=(step.model_copy(update={"to": ("team-web-slack",)}),))
@@ -233,6 +250,7 @@ async def test_a_link_leaves_out_what_another_team_escalated_later(company):
     assert company.acknowledged() == {"blog": WEB}
 
 
+@pytest.mark.slow
 async def test_a_service_that_moves_to_a_team_pages_it_despite_its_acknowledgement(company):
     await company.page("db", "blog")
     await company.run(10, "db", "blog")

@@ -33,6 +33,7 @@ async def test_a_sign_in_link_is_no_session(company):
     assert await company.name_of(secret_of(link)) is None
 
 
+@pytest.mark.slow
 async def test_failed_sign_ins_are_limited_for_a_minute(company, monkeypatch):
     monkeypatch.setattr(routes, "time", SimpleNamespace(monotonic=lambda: company.elapsed))
     session, page = await company.sign_in("ann"), await company.page("db")
@@ -95,6 +96,7 @@ async def test_a_session_acts_only_under_its_own_name(company):
     assert await company.actions() == [("mute", "ann"), ("expire", "ann")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("event", ["restart", "kill", "takeover"])
 async def test_users_sessions_and_links_survive_a_restart_or_takeover(company, event):
     used, unused, removed = await company.invite("ann"), await company.invite("bob"), await company.sign_in("eve")
@@ -107,6 +109,7 @@ async def test_users_sessions_and_links_survive_a_restart_or_takeover(company, e
     assert company.acknowledged() == {"db": "ann"}
 
 
+@pytest.mark.slow
 async def test_a_restore_keeps_users_and_ends_sessions_and_links(company):
     session, link, page = await company.sign_in("ann"), await company.invite("bob", "viewer"), await company.page("db")
     await company.back_up()
@@ -122,6 +125,7 @@ async def test_a_restore_keeps_users_and_ends_sessions_and_links(company):
     assert company.acknowledged() == {"db": "ann"}
 
 
+@pytest.mark.slow
 async def test_access_expires_while_the_engine_still_reads_old_results(company, monkeypatch):
     session, invitation, page = await company.sign_in("ann"), await company.invite("bob"), await company.page("db")
     stopped_at = company.alarm.engine.now()

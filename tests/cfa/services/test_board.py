@@ -26,6 +26,7 @@ def shop_fails() -> Evaluator:
     return evaluator
 
 
+@pytest.mark.slow
 def test_the_failing_service_comes_first_and_one_without_results_is_unknown(shop_fails: Evaluator) -> None:
     found = rows(shop_fails)
     states = [(name, row["state"]) for name, row in found.items()]
@@ -43,6 +44,7 @@ def test_numbers_in_names_sort_by_value() -> None:
     assert list(rows(evaluator)) == ["db", "web-1", "web-2", "web-10"]
 
 
+@pytest.mark.slow
 def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
     catalogue = ServiceCatalogue(shop_fails.config.services)
     board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)
@@ -53,6 +55,7 @@ def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evalua
     assert service_detail(shop_fails, catalogue, board, *board.find("invoices")).matrix == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "state"), [("maintenance", "maintenance"), ("silence", "failing")])
 def test_maintenance_explains_a_failure_and_a_silence_does_not(
     shop_fails: Evaluator, kind: MuteKind, state: str

@@ -52,6 +52,7 @@ def test_a_successful_retry_makes_a_rarely_probed_service_ok() -> None:
     assert rows(evaluator)["shop"]["state"] == "ok"
 
 
+@pytest.mark.slow
 def test_a_service_that_recovered_inside_a_grouped_incident_is_not_failing() -> None:
     evaluator = run(28, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop"))
     (incident,) = evaluator.incidents()
@@ -60,11 +61,13 @@ def test_a_service_that_recovered_inside_a_grouped_incident_is_not_failing() -> 
     assert [incident_spans([incident], name, HOUR)[0].end is None for name in ("db", "shop")] == [True, False]
 
 
+@pytest.mark.slow
 def test_a_service_that_never_was_due_has_no_disruption_in_a_grouped_incident() -> None:
     evaluator = run(20, {"db": range(3, 99), "shop": range(3, 12)}, service("db"), service("shop", 60.0))
     assert {span.severity for span in incident_spans(evaluator.incidents(), "shop", HOUR)} == {"watch"}
 
 
+@pytest.mark.slow
 def test_maintenance_of_one_service_in_a_group_leaves_the_other_failing() -> None:
     evaluator = run(12, {"db": range(3, 99), "shop": range(3, 99)}, service("db"), service("shop"))
     window = Mute(id="m", kind="maintenance", scope={"service": "db"}, starts_at=START, ends_at=START + 99, author="a")

@@ -26,6 +26,7 @@ def story():
     return story
 
 
+@pytest.mark.slow
 def test_a_failing_tenant_disrupts_its_service_without_being_named(story):
     story.play(55, failing(1.0, part="birch", source="clients"))
     count(story.evaluator, story.second, "birch", 10, vantage=Vantage.CUSTOMER)
@@ -41,6 +42,7 @@ def test_a_failing_tenant_disrupts_its_service_without_being_named(story):
     assert silence_scope(incident) == {"table": "api/birch"}
 
 
+@pytest.mark.slow
 def test_failing_traffic_stays_a_disruption_without_canaries(story):
     story.play(55, failing(0.2))
     story.evaluator.canary_at = START - 600
@@ -54,6 +56,7 @@ def test_the_graph_shows_no_recovery_where_counts_have_yet_to_arrive(story):
     assert graph.uptime == [pytest.approx(0.8, abs=0.01), None]
 
 
+@pytest.mark.slow
 def test_a_lone_client_is_only_a_note(story):
     story.hosts = {"az1": 0.5, "az2": 0.45, "az3": 0.05}
     story.play(90, failing(1.0, host="az3", source="clients"))

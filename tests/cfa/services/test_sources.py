@@ -82,6 +82,7 @@ def test_an_unreadable_source_is_named_with_its_time_until_it_is_read_again(read
     assert unreadable() == {}
 
 
+@pytest.mark.slow
 def test_a_failure_shows_from_its_start_before_it_pages_and_is_not_recorded_if_it_ends():
     story = TrafficStory()
     story.play(60)

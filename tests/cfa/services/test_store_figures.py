@@ -43,6 +43,7 @@ def dns_outage() -> World:
     return world
 
 
+@pytest.mark.slow
 def test_failures_that_reach_no_server_are_in_the_row_of_their_canary() -> None:
     store = store_after(dns_outage(), CfaConfig())
     failing = {(cell.zone, cell.endpoint): (cell.bad, cell.verdict) for cell in store.zones if cell.bad}
@@ -50,6 +51,7 @@ def test_failures_that_reach_no_server_are_in_the_row_of_their_canary() -> None:
     assert len(store.zones) == 12
 
 
+@pytest.mark.slow
 def test_an_endpoint_that_no_probe_has_ever_reached_is_in_the_grid() -> None:
     world = World(scraping=False)
     world.during(0, 10, lambda _, attempt: UNRESOLVED if attempt.endpoint == "fips" else None)
@@ -63,6 +65,7 @@ def test_failures_of_an_untrusted_canary_are_not_in_the_grid() -> None:
     assert {cell.bad for cell in store_after(world, CfaConfig()).zones} == {0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "budget"), [(CONFIG, 72 * 30 * 86_400 / 10_000), ("{}", None)], ids=["planned", "not"]
 )

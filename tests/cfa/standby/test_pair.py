@@ -114,6 +114,7 @@ def test_the_copy_equals_the_original_whenever_it_is_made(steps: list[str]) -> N
         assert contents(one) == contents(two)
 
 
+@pytest.mark.slow
 def test_records_of_deletions_expire(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A follower that is too far behind copies everything instead."""
     monkeypatch.setattr(replica_rows, "PRUNE_EVERY", 200)

@@ -112,6 +112,7 @@ async def test_a_damaged_file_is_set_aside_and_what_is_readable_is_kept(tmp_path
         assert (database.repairs, database.incident("i-new").id) == (0, "i-new")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", ["page", "json"])
 async def test_damage_while_running_fails_no_call_and_reuses_no_number(tmp_path, damage):
     path = tmp_path / "cfa.sqlite"

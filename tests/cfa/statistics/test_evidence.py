@@ -52,6 +52,7 @@ def test_burst_robust_outage_of_one_series() -> None:
     assert delay(1e-5, 1.0, 0) == 18
 
 
+@pytest.mark.slow
 def test_ten_percent() -> None:
     """A tenth failing is found within about 36 probes (40 when bursts are allowed for)."""
     assert 28 <= median(delay(1e-5, 0.1, seed, hosts=10_000) for seed in range(60)) <= 44
@@ -97,6 +98,7 @@ def test_bursts_of_one_host_do_not_alarm() -> None:
     assert highest < LN_A
 
 
+@pytest.mark.slow
 def test_states_stay_finite() -> None:
     """However long an outage lasts, the evidence stays a number and is forgotten on request."""
     evidence = detector(1e-5)

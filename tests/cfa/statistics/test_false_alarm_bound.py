@@ -33,6 +33,7 @@ def exact(probes: list[tuple[int, bool]]) -> Fraction:
     return sum(states.values(), Fraction(0)) / len(grid)
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 2), st.booleans()), min_size=1, max_size=12))
 def test_equals_a_recomputation_in_fractions(probes: list[tuple[int, bool]]) -> None:

@@ -74,6 +74,7 @@ def test_the_jeffreys_interval_matches_known_values(failures: int, attempts: int
     assert jeffreys_interval(failures, attempts) == pytest.approx((low, high), rel=0.02)
 
 
+@pytest.mark.slow
 def test_tail_is_an_upper_bound() -> None:
     """The binomial tail is never understated, and close."""
     from scipy.stats import binom

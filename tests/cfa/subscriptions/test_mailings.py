@@ -84,6 +84,7 @@ def test_a_queued_update_that_is_retracted_is_dropped_with_its_end(story):
     assert story.mails() == ["Resolved"]
 
 
+@pytest.mark.slow
 def test_a_queued_end_waits_if_the_incident_reopens(story):
     story.fail_and_publish()
     story.mails()
@@ -149,6 +150,7 @@ def test_a_series_is_announced_once_and_cancelled_once(story):
     assert story.mails() == ["Maintenance cancelled"]
 
 
+@pytest.mark.slow
 def test_a_resolve_by_hand_is_not_mailed_while_the_service_fails(story):
     story.run(20, down("shop"))
     story.act("publish", story.incident_id, text="We are on it")

@@ -158,6 +158,7 @@ async def test_one_confirmation_a_day_holds_across_leaving_and_a_restart(rig):
     assert token_in(first, "confirm") not in rig.book.by_confirm_token
 
 
+@pytest.mark.slow
 async def test_the_hourly_limit_survives_a_restart_and_unconfirmed_addresses_are_deleted(rig):
     for number in range(MAX_CONFIRMATIONS_PER_HOUR):
         await rig.book.request(rig.acme, f"{number}{NEW}", rig.now)

@@ -29,12 +29,14 @@ def final_downtime(story):
     return book.timeline("api").uptime(START, now, objective=0.9999).downtime_seconds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.02, 0.1, 0.3, 0.6])
 def test_probes_that_fail_as_often_as_the_requests_add_nothing(story, share):
     story.play(180, failing(share), by_chance(share))
     assert final_downtime(story) == pytest.approx(180 * share, rel=0.1)
 
 
+@pytest.mark.slow
 def test_the_all_clear_gives_the_same_downtime(story):
     story.play(180, failing(0.3), by_chance(0.3))
     seconds = final_downtime(story)
@@ -42,11 +44,13 @@ def test_the_all_clear_gives_the_same_downtime(story):
     assert affected.downtime_seconds == pytest.approx(seconds, abs=1)
 
 
+@pytest.mark.slow
 def test_probes_that_fail_much_more_often_are_charged_instead(story):
     story.play(180, failing(0.2), lambda _: story.second % 2 == 0)
     assert final_downtime(story) == pytest.approx(90, abs=3)
 
 
+@pytest.mark.slow
 def test_an_outage_that_only_checks_see_is_charged_within_a_partial_failure(story):
     story.play(90, failing(0.1))
     story.play(15, failing(0.1), down("api"))

@@ -38,6 +38,7 @@ def figures(story, windows=(), exclusions=(), *, service="shop", record=None):
     return uptime
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spans", "seconds", "verdict"),
     [
@@ -67,12 +68,14 @@ def test_outages_of_two_checks_count_once():
     assert figures(story).downtime_seconds == 50
 
 
+@pytest.mark.slow
 def test_one_location_alone_adds_nothing():
     story = Story({"shop": {}}, locations=THREE)
     story.run(100, lambda probe: probe.location == "az1" or 50 <= probe.second < 70)
     assert figures(story).downtime_seconds == 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("dead", "seconds"), [(1, 60), (2, 120), (3, 180)])
 def test_addresses_count_with_their_share(dead, seconds):
     story = Story({"shop": {}})
@@ -155,6 +158,7 @@ def test_a_false_alarm_of_a_centre_that_was_cut_off_is_taken_back(outage):
     assert figures(outage).downtime_seconds == 0
 
 
+@pytest.mark.slow
 def test_a_renamed_service_keeps_its_past(outage):
     outage.restart({"market": TWO_CHECKS | {"was": "shop"}})
     outage.run(20)
@@ -162,6 +166,7 @@ def test_a_renamed_service_keeps_its_past(outage):
     assert figures(outage, [PlannedWork(START, START + 90, {"service": "sh*"})], service="market").uptime == 1
 
 
+@pytest.mark.slow
 def test_the_engines_file_has_ended_and_open_outages(outage, tmp_path):
     outage.run(20, down("shop"))
     evaluator, path = outage.evaluator, tmp_path / "cfa.sqlite"
@@ -180,6 +185,7 @@ def test_endless_flapping_takes_bounded_room_and_keeps_its_sum():
     assert sum(each.seconds for each in meter.stretches(1e6)) == pytest.approx(14_000)
 
 
+@pytest.mark.slow
 def test_a_broken_path_adds_nothing_when_the_other_location_falls_silent():
     story = Story({"shop": {}}, locations=THREE[:2])
     for locations in (THREE[:2], THREE[:1], THREE[:2]):
@@ -197,6 +203,7 @@ def test_resolving_by_hand_neither_heals_a_service_nor_ends_its_downtime():
     assert figures(story).downtime_seconds == 80
 
 
+@pytest.mark.slow
 def test_one_locations_lossy_path_is_only_a_note():
     story = Story({"shop": {}}, locations=THREE[:2])
     story.run(200, lambda probe: probe.location == "az1" and probe.second % 10 == 0)

@@ -104,6 +104,7 @@ async def test_own_probes_do_not_dilute_the_failures_of_their_route():
     assert await downtime(rows, probed_parts={"shop": "cart"}) == {"cart": 150, "login": 37.5}
 
 
+@pytest.mark.slow
 async def test_parts_that_a_crowded_outage_could_not_name_get_its_times_and_not_their_retries():
     crowded = outage("servers", 100, 200, parts=naming(*map(str, range(256))))
     rows = [servers(0, 2000, 6000), servers(0, 1, 3, ELM), servers(0, 5, 0, "shop/oak")]

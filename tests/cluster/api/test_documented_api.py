@@ -85,6 +85,7 @@ FALSE = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", TRUE + FALSE)
 def test_an_operator_means_the_same_in_writes_and_filters(table, key, case):
     """Expected, QueryFilter and ScanFilter all decide as documented."""

@@ -56,6 +56,7 @@ async def listening(tmp_path):
         made.listener.close()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="needs POLLRDHUP")
 async def test_clients_that_have_left_cost_no_handshake(listening):
     """Wherever they stand in the queue."""
@@ -67,6 +68,7 @@ async def test_clients_that_have_left_cost_no_handshake(listening):
     assert (listening.greeted, listening.dropped) == (["c40", "c10"], ["client_left"] * 58)
 
 
+@pytest.mark.slow
 async def test_the_newest_client_is_served_first_and_all_are_served(listening):
     """The newest has the most time left before its own timeout."""
     names = [f"c{number}" for number in range(20)]
@@ -93,6 +95,7 @@ async def test_a_client_that_has_waited_too_long_is_dropped(listening):
     assert listening.dropped == ["overloaded"]
 
 
+@pytest.mark.slow
 async def test_without_descriptors_it_pauses_and_resumes(listening):
     """It does not spin on a connection that it cannot take."""
     listening.knock("patient")

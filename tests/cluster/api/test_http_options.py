@@ -53,6 +53,7 @@ def send(request):
         return answer.headers, answer.read()
 
 
+@pytest.mark.slow
 def test_a_compressed_request_is_served_within_the_usual_limits(world):
     """Several members are one body; a damaged body, a huge one and a huge item are refused."""
     members = gzip.compress(GET[:9]) + gzip.compress(GET[9:])

@@ -164,6 +164,7 @@ def test_bad_http_is_rejected_and_counted(world, make, status, reason):
     assert world.refused(reason) == before + 1
 
 
+@pytest.mark.slow
 def test_a_large_batch_is_not_too_large(world):
     """A BatchWriteItem of 10 MB is within DynamoDB's limits and is served."""
     item = {"pk": {"S": "big"}, "blob": {"S": "x" * 395_000}}
@@ -172,6 +173,7 @@ def test_a_large_batch_is_not_too_large(world):
     world.store.items["orders"].clear()
 
 
+@pytest.mark.slow
 def test_all_large_bodies_together_are_limited(world):
     """Bodies that would fill the memory are refused before they come, and room comes back."""
     address = world.router.http["standard"]
@@ -196,6 +198,7 @@ def test_a_10_mb_item_is_refused_to_a_real_client(world):
     assert world.refused("too_large") == before + 1
 
 
+@pytest.mark.slow
 def test_slow_and_silent_clients_are_disconnected(world):
     """An unfinished request gets a timeout response first."""
     address = world.router.http["standard"]

@@ -21,6 +21,7 @@ def signed(body=b"{}", *, region="eu-north-1", secret="s", service="dynamodb", *
     return {name.lower(): value for name, value in request.headers.items()} | {"host": "store.test:8000"}
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=50), st.sampled_from(["local", "us-east-1", "x"]), st.text("ab  \t", max_size=8))
 def test_what_botocore_signs_is_verified(body, region, extra):
     """Any body, any region, headers with odd spaces; and not with another body or secret."""
@@ -46,6 +47,7 @@ def test_the_target_header_must_be_signed():
         Keyring({"AK": "s"}).verify(headers, b"{}", time.time())
 
 
+@pytest.mark.slow
 def test_many_scopes_do_not_fill_the_memory():
     """Derived keys are remembered for a bounded number of scopes."""
     keyring = Keyring({"AK": "s"})
@@ -102,6 +104,7 @@ def test_caching_a_client_changes_no_verdict_or_error_message(how, late):
     assert verdict(known) == verdict(Keyring({"AK": "s"}))
 
 
+@pytest.mark.slow
 def test_only_verified_requests_are_cached():
     """Nobody without a secret can fill a keyring's memory."""
     keyring = Keyring({"AK": "s"})

@@ -67,6 +67,7 @@ async def values(path, at=None):
     return {item["pk"]["S"]: item["v"]["S"] for item in restored.items()}
 
 
+@pytest.mark.slow
 async def test_a_region_fills_its_archive_and_a_table_comes_back_as_of_any_second(region, tmp_path):
     """What was written is archived within seconds, verified by every replica, and can be read back as of a time between writes."""
     for n in range(20):
@@ -171,6 +172,7 @@ async def test_writes_are_shed_before_the_disk_is_full_and_come_back(make_region
     assert await whole(tmp_path / "archive") == 4
 
 
+@pytest.mark.slow
 async def test_the_catalogue_itself_is_archived(region, tmp_path):
     """The tables' definitions are in the archive as well, so that nothing else is needed for a restore."""
     await eventually(archived, region)

@@ -34,7 +34,7 @@ def credentials(tmp_path):
     return path
 
 
-@pytest.fixture(params=["memory", "directory", "s3"])
+@pytest.fixture(params=["memory", "directory", pytest.param("s3", marks=pytest.mark.slow)])
 def store(request, tmp_path):
     """Each kind of store, empty."""
     if request.param == "memory":
@@ -112,6 +112,7 @@ async def test_a_directory_that_cannot_be_written_is_unavailable(tmp_path):
         await DirectoryStore(blocked).put_if_absent("g/0/1.wal", b"x")
 
 
+@pytest.mark.slow
 async def test_s3_that_does_not_answer_is_unavailable(credentials):
     """Nobody listening, or a bucket that is not there, is the archive being unavailable, not a crash."""
     client = make_client(endpoint_url=f"http://{HOST}:1", region="us-east-1", credentials_file=credentials)
@@ -119,6 +120,7 @@ async def test_s3_that_does_not_answer_is_unavailable(credentials):
         await S3Store(client, bucket="b").get("k")
 
 
+@pytest.mark.slow
 async def test_s3_refuses_what_arrives_changed(s3_url, credentials):
     """The digest that is sent with an object is checked by the store: other bytes are refused."""
     client = make_client(endpoint_url=s3_url, region="us-east-1", credentials_file=credentials)
@@ -135,6 +137,7 @@ def _without_condition(request, **_):
     del request.headers["If-None-Match"]
 
 
+@pytest.mark.slow
 async def test_s3_that_replaces_objects_is_refused(s3_url, credentials):
     """A store that ignores If-None-Match gets no segment, and the error names the cause.
 
@@ -152,6 +155,7 @@ async def test_s3_that_replaces_objects_is_refused(s3_url, credentials):
     assert await store.list("") == ("g/0/1.wal",)
 
 
+@pytest.mark.slow
 async def test_s3_is_tried_again_after_an_outage(s3_url, credentials):
     """Only a response to the header itself decides permanently whether a store can be used."""
     client = make_client(endpoint_url=s3_url, region="us-east-1", credentials_file=credentials)

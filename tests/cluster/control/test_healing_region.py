@@ -137,6 +137,7 @@ async def test_routes_follow_the_members(region: Region) -> None:
     assert await region.get("k") == "v"
 
 
+@pytest.mark.slow
 async def test_a_node_with_a_new_disk_does_not_vote_and_is_rebuilt(region: Region, tmp_path: Path) -> None:
     """It is replaced like a dead node, rejoins as a learner, and no write is lost."""
     for n in range(20):
@@ -171,6 +172,7 @@ async def test_a_planned_stop_costs_no_lease(make_region: MakeRegion) -> None:
     assert waited() < region.config.timing.lease_seconds / 2
 
 
+@pytest.mark.slow
 async def test_a_replica_of_the_catalogue_that_was_removed_while_away_is_dropped(
     make_region: MakeRegion, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -198,6 +200,7 @@ async def test_a_replica_of_the_catalogue_that_was_removed_while_away_is_dropped
     assert catalogue.GROUP not in node.groups
 
 
+@pytest.mark.slow
 async def test_a_replica_that_knows_of_its_removal_is_dropped_without_word_from_a_leader(
     region: Region, monkeypatch: pytest.MonkeyPatch
 ) -> None:

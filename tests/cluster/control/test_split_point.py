@@ -21,6 +21,7 @@ def sample(requests, seconds=21.0, throttled=lambda _at: True):
     return heat.take(20.0, seconds)
 
 
+@pytest.mark.slow
 @given(st.dictionaries(st.integers(0, 2**64 - 1), st.integers(1, 100), min_size=1))
 def test_no_other_cut_is_more_even(weights):
     """The cut is the best there is, and it is refused only when the best leaves a half with less than a fifth."""

@@ -13,6 +13,7 @@ from tests.cluster.control.creation_support import NEW, after
 from tests.cluster.storage.storage_world import table
 
 
+@pytest.mark.slow
 async def test_every_router_refuses_deletion_until_the_creation_has_answered(region, monkeypatch):
     """DeleteTable gets ResourceInUseException, CreateTable succeeds, and then the table can be deleted at once."""
     creator, waiting, go_on = region.store("az1"), asyncio.Event(), asyncio.Event()

@@ -63,6 +63,7 @@ async def test_a_leader_that_crashes_or_freezes_is_replaced(make_region, kind):
             await asyncio.sleep(0.05)
 
 
+@pytest.mark.slow
 async def test_a_restarted_node_keeps_its_items(region):
     """It has a new process identity."""
     await region.put("a", "1")
@@ -92,6 +93,7 @@ async def test_a_partitioned_zone_serves_no_writes_and_rejoins(make_region):
     await region.insist("a", "again", zone="az1")
 
 
+@pytest.mark.slow
 async def test_a_delay_slows_requests_by_its_length(region):
     await region.put("a", "1")
     leader = await leader_of(region, "a")
@@ -107,6 +109,7 @@ async def test_a_delay_slows_requests_by_its_length(region):
     assert waited() < 0.1
 
 
+@pytest.mark.slow
 async def test_a_path_that_drops_everything_times_requests_out(make_region):
     region = make_region(timing=STEADY.model_copy(update={"request_timeout_seconds": 1.5}))
     await region.start()
@@ -123,6 +126,7 @@ async def test_a_path_that_drops_everything_times_requests_out(make_region):
     assert await region.get("a", zone=zone_of(leader)) == "1"
 
 
+@pytest.mark.slow
 async def test_a_leader_with_a_full_disk_hands_over(region):
     """Until then, writes are rejected with that reason and reads continue."""
     await region.put("a", "1")
@@ -142,6 +146,7 @@ async def test_a_leader_with_a_full_disk_hands_over(region):
     await region.insist("a", "again", zone="az1")
 
 
+@pytest.mark.slow
 async def test_a_slow_disk_lengthens_fsyncs_until_it_is_cleared(region):
     fields = {"kind": "slow_disk", "node": "az1-node-1", "factor": 1000}
     await everywhere(region, "f", **fields)
@@ -153,6 +158,7 @@ async def test_a_slow_disk_lengthens_fsyncs_until_it_is_cleared(region):
     assert region.zones["az1"].faults.fsync_factor("az1-node-1") == 1.0
 
 
+@pytest.mark.slow
 async def test_corrupt_items_are_repaired_and_never_served(region):
     """The leader repairs them before it responds, to strong and eventual reads."""
     await region.put("a", "1")
@@ -167,6 +173,7 @@ async def test_corrupt_items_are_repaired_and_never_served(region):
     assert await region.get("a") == "1"
 
 
+@pytest.mark.slow
 async def test_a_node_with_injected_write_errors_still_serves_reads(region):
     await region.put("a", "1")
     leader = await leader_of(region, "a")
@@ -179,6 +186,7 @@ async def test_a_node_with_injected_write_errors_still_serves_reads(region):
     await region.put("a", "2")
 
 
+@pytest.mark.slow
 async def test_a_partition_without_a_majority_takes_no_writes_until_it_returns(region):
     """All other partitions are unaffected."""
     await region.put("a", "1")
@@ -195,6 +203,7 @@ async def test_a_partition_without_a_majority_takes_no_writes_until_it_returns(r
     await region.insist("a", "again", zone="az1")
 
 
+@pytest.mark.slow
 async def test_a_router_crashes_alone(region):
     """The routers of a zone can fall one by one; a storage node of the same process goes on."""
     await everywhere(region, "f", kind="crash", router="az1-router-1")
@@ -217,6 +226,7 @@ def test_a_bad_deployment_shows_its_version_and_fails_as_configured():
     assert faults.version_of("az1-router-1") is None
 
 
+@pytest.mark.slow
 async def test_a_fault_that_a_zone_process_cannot_apply_is_rejected(region):
     """It gets a message and leaves nothing behind."""
     actions = region.zones["az1"].actions
@@ -232,6 +242,7 @@ async def test_a_fault_that_a_zone_process_cannot_apply_is_rejected(region):
     assert region.zones["az1"].faults.installed() == {}
 
 
+@pytest.mark.slow
 async def test_a_node_whose_disk_is_full_when_it_starts_is_opened_as_soon_as_there_is_room(region, caplog):
     """Nothing else of the zone falls with it."""
     await region.put("a", "1")
@@ -250,6 +261,7 @@ async def test_a_node_whose_disk_is_full_when_it_starts_is_opened_as_soon_as_the
             await asyncio.sleep(0.05)
 
 
+@pytest.mark.slow
 async def test_a_node_that_waits_for_its_disk_can_be_stopped(region):
     """Stopping a node that could not open also stops its retries."""
     node = next(iter(region.zones["az1"].components.node_names))

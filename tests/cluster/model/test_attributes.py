@@ -107,6 +107,7 @@ JSON = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(JSON)
 def test_any_json_is_a_value_or_refused(value):
     """Whatever stands where a value belongs is checked or refused, and checking twice changes nothing."""

@@ -2,6 +2,7 @@
 
 from itertools import combinations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,6 +14,7 @@ from cluster.replication.quorum import majority, reached
 from cluster.replication.timing import Timing
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 50), min_size=1, max_size=7))
 def test_reached_is_the_highest_value_that_some_quorum_has(values: list[int]) -> None:
     """Enumerating every quorum gives the same answer as sorting."""
@@ -28,6 +30,7 @@ def test_two_quorums_share_a_member(members: int) -> None:
     assert 2 * (size - 1) <= members
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from("bc"), st.floats(0, 10)), max_size=20))
 def test_a_lease_counts_from_the_send_time(replies: list[tuple[str, float]]) -> None:
     """With three members one acknowledgement makes a quorum: the lease lasts from the latest renewal sent and acknowledged."""

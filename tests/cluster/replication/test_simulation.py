@@ -187,6 +187,7 @@ def test_no_history_breaks_an_invariant() -> None:
     assert sum(world.reads for world in worlds) > 100 * len(worlds)
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_history() -> None:
     first, second = _live(7), _live(7)
     assert (first.acked, first.chosen, first.offices, first.order) == (

@@ -1,5 +1,6 @@
 """A router's search for the leader, and which node it blames for a failure."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -18,6 +19,7 @@ def test_a_hint_is_followed_first():
     assert search.next_node() == NODES[2]
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from([*NODES, None]), max_size=20))
 def test_each_node_is_tried_at_most_once_a_round(hints):
     search = Search(list(NODES), 1.0)

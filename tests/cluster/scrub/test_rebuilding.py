@@ -17,6 +17,7 @@ async def region(make_region):
     return made
 
 
+@pytest.mark.slow
 async def test_a_log_replica_that_is_to_hold_items_still_lacks_them_after_a_restart(region, monkeypatch):
     """Stopped before its snapshot came, it fetches it after the restart, although it has followed the whole log."""
     await region.put("k", "1")

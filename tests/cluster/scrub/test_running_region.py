@@ -131,6 +131,7 @@ async def stall_archive(region, *, stalled):
                 await zone.actions.remove(name)
 
 
+@pytest.mark.slow
 async def test_two_damaged_replicas_are_repaired_only_with_corroboration(region, monkeypatch):
     """One sound replica needs support from a damaged row's checksum, the log or the archive.
 
@@ -177,6 +178,7 @@ async def test_two_damaged_replicas_are_repaired_only_with_corroboration(region,
     await eventually(lambda: alike_and_sound(region, group))
 
 
+@pytest.mark.slow
 async def test_an_archive_that_is_damaged_or_differs_from_the_replicas_is_reported(region, tmp_path):
     await region.put("k", "1")
     group = await group_of(region, "k")
@@ -279,6 +281,7 @@ async def test_customers_see_no_wrong_value_and_no_failed_read_while_a_nodes_ite
     assert {pk: int(await region.get(pk)) for pk in names} == latest
 
 
+@pytest.mark.slow
 async def test_a_follower_that_reads_a_damaged_row_has_it_repaired(region):
     """A damaged row that an eventual read met is sound soon afterwards, without a scrub; the read was answered by another replica."""
     await region.put("k", "1")
@@ -291,6 +294,7 @@ async def test_a_follower_that_reads_a_damaged_row_has_it_repaired(region):
     await eventually(lambda: alike_and_sound(region, group))
 
 
+@pytest.mark.slow
 async def test_a_scan_over_many_damaged_items_is_answered_by_the_leader(region):
     """A page of damaged items is repaired as a whole before the response."""
     for n in range(40):
@@ -303,6 +307,7 @@ async def test_a_scan_over_many_damaged_items_is_answered_by_the_leader(region):
     assert {item["v"]["S"] for item in page.items} == {"v"}
 
 
+@pytest.mark.slow
 async def test_a_damaged_page_that_nobody_reads_makes_its_node_rebuild_the_table(make_region, tmp_path):
     """The node's own page check finds it."""
     region = make_region(
@@ -366,6 +371,7 @@ async def _served_meanwhile(region, work):
     return served, await task
 
 
+@pytest.mark.slow
 async def test_idle_groups_do_not_grow(region):
     """Scrubs of a group that nobody writes to use the marker that is there; one that was written to gets another."""
     await region.put("k", "1")
@@ -376,6 +382,7 @@ async def test_idle_groups_do_not_grow(region):
     assert (await scrub(region))[group]["lsn"] == first + 2
 
 
+@pytest.mark.slow
 async def test_a_replica_that_is_away_makes_a_scrub_incomplete_not_wrong(region):
     """The others are compared; coverage does not count it, and nothing is taken for damage when the replica is back."""
     await region.put("k", "1")
@@ -392,6 +399,7 @@ async def test_a_replica_that_is_away_makes_a_scrub_incomplete_not_wrong(region)
     assert (await scrubbed(region, group)).clean
 
 
+@pytest.mark.slow
 async def test_a_stalled_leader_does_not_consider_the_others_silent(region, monkeypatch):
     """The pause was its own, so the next scrub compares all replicas."""
     monkeypatch.setattr("cluster.scrub.replicas.SILENT_SECONDS", 0.6)
@@ -403,6 +411,7 @@ async def test_a_stalled_leader_does_not_consider_the_others_silent(region, monk
     assert (await leader.scrub.group(group)).complete
 
 
+@pytest.mark.slow
 async def test_a_scrub_that_cannot_repair_what_it_found_is_not_clean(region, monkeypatch):
     """If the log stops accepting writes after the marker, the scrub has no result. The next one repairs the row."""
     await region.put("k", "1")
@@ -422,6 +431,7 @@ async def test_a_scrub_that_cannot_repair_what_it_found_is_not_clean(region, mon
     assert (await scrubbed(region, group)).repaired == 1
 
 
+@pytest.mark.slow
 async def test_a_replica_that_differs_and_then_shows_no_rows_was_not_compared(region, monkeypatch):
     """Its digest alone does not make the scrub complete: what it lacks is still to be found."""
     await region.put("k", "1")
@@ -435,6 +445,7 @@ async def test_a_replica_that_differs_and_then_shows_no_rows_was_not_compared(re
     assert follower.name not in view.replicas
 
 
+@pytest.mark.slow
 async def test_scrubs_are_listed_and_started_over_http(region):
     """GET shows the last scrub of each group, each in the zone that leads it; POST makes one, and answers when it is done."""
     await region.put("k", "1")
@@ -460,6 +471,7 @@ async def test_scrubs_are_listed_and_started_over_http(region):
     assert all(view["clean"] and len(view["replicas"]) == 3 for view in made.values())
 
 
+@pytest.mark.slow
 async def test_a_region_scrubs_by_itself(make_region):
     """Within its period every group is scrubbed by its leader, and coverage is never much older than that."""
     region = make_region(scrub=ScrubConfig(every_seconds=1.0, reference_every=1))

@@ -96,6 +96,7 @@ def test_any_damage_to_one_replica_is_found_and_settled_by_the_others(sound, dat
         assert (settled.row, settled.wrong) == (right, (NODES[1],))
 
 
+@pytest.mark.slow
 @given(st.lists(votes, min_size=1, max_size=4), st.none() | votes)
 def test_a_repair_needs_more_than_one_vote(replicas, archive):
     """It needs a sound majority of at least two, or the archive's vote in a tie. The order does not matter."""
@@ -200,6 +201,7 @@ def test_markers_and_erasures_are_not_changes():
     assert changes_of(b"") == ()
 
 
+@pytest.mark.slow
 @given(st.lists(st.booleans(), max_size=10))
 def test_entries_are_split_after_every_marker(marks):
     """The pieces are the entries, in order; a marker is only ever the last of a piece."""

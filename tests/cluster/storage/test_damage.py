@@ -175,6 +175,7 @@ def test_a_changed_byte_anywhere_is_noticed_or_harmless(monkeypatch, part, busy)
     assert {("items.db", "damaged"), ("items.db", "rebuilding"), ("items.db", "intact")} & seen
 
 
+@pytest.mark.slow
 def test_a_changed_byte_on_a_real_disk_is_noticed_or_harmless(monkeypatch, tmp_path):
     """The same on real files, at fewer places."""
     real = RealDisk(tmp_path / "n", "n")
@@ -190,6 +191,7 @@ def test_a_changed_byte_on_a_real_disk_is_noticed_or_harmless(monkeypatch, tmp_p
         reopened(disk, node)
 
 
+@pytest.mark.slow
 def test_a_file_that_is_cut_off_anywhere_is_noticed_or_harmless(monkeypatch):
     """A file that has lost its end, or all of it, is noticed too, and so is one that has vanished."""
     disk = SimulatedDisk("n")
@@ -220,6 +222,7 @@ class TemporarilyFullDisk:
         return self.first <= self.checks <= self.last
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 240, 60))
 def test_a_disk_that_fills_up_at_any_moment_loses_nothing(monkeypatch, first):
     """A rejected write may be retried when there is space, and every acknowledged write is kept."""

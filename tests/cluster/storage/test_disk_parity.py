@@ -289,6 +289,7 @@ def test_a_crash_at_any_step_of_a_replacement_leaves_the_old_or_the_new():
     assert len(seen) == 3
 
 
+@pytest.mark.slow
 def test_items_that_were_not_made_durable_may_be_lost_but_never_mixed():
     """After a crash the items are those of one commit, with its LSN: of the last durable one, or of a later one."""
 
@@ -315,6 +316,7 @@ def test_items_that_were_not_made_durable_may_be_lost_but_never_mixed():
     assert max(seen) == 7
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 120, 40))
 def test_a_crash_at_any_step_of_a_checkpoint_loses_nothing(first):
     """Wherever the power goes in a checkpoint, and in the commits around it, what was durable is there or its table is set aside."""

@@ -7,6 +7,7 @@ import pytest
 from cluster.storage.table import TableDamaged
 
 
+@pytest.mark.slow
 async def test_a_node_with_a_damaged_table_reopens_by_itself(region):
     """The old table is kept for diagnosis, its items return by snapshot, and no wrong value is served meanwhile."""
     for number in range(20):

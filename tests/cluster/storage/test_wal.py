@@ -38,6 +38,7 @@ def segment_of(batches):
     return data, ends
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 3), max_size=10), st.data())
 def test_a_torn_tail_loses_only_itself(sizes, data):
     """Wherever the power fails, the earlier batches are read, and nothing known to be durable is bad."""
@@ -48,6 +49,7 @@ def test_a_torn_tail_loses_only_itself(sizes, data):
     assert all(bad.offset >= content.evidence() for bad in content.bad)
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 3), min_size=1, max_size=6), st.data())
 def test_a_changed_byte_is_noticed_wherever_it_is(sizes, data):
     """One changed byte costs one frame.
@@ -73,6 +75,7 @@ def test_a_frame_of_another_segment_is_no_frame():
     assert len(read_segment(7, whole[: ends[1]] + stale).batches) == 2
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(1, 8), st.integers(1, 3)), max_size=12), st.integers(0, 8))
 def test_a_summary_can_replace_the_log(appends, after):
     """Replayed after the log or instead of it, it gives the log without the omitted entries."""

@@ -51,6 +51,7 @@ def refusal(call, code, items, **more):
     return raised.value.response
 
 
+@pytest.mark.slow
 def test_all_kinds_of_action_happen_together(client):
     """One transaction changes two tables; a read answers in order, with projections and gaps; no other table appears."""
     a, b, c, d = keys(4)
@@ -62,6 +63,7 @@ def test_all_kinds_of_action_happen_together(client):
     assert all(name.isalpha() for name in client.list_tables()["TableNames"])
 
 
+@pytest.mark.slow
 def test_a_cancellation_gives_each_action_its_reason(client):
     """Nothing changes, nothing stays locked, and only an action that asks for the old item gets it."""
     a, b, c, d = keys(4)

@@ -195,6 +195,7 @@ async def test_a_one_way_partition_loses_messages_in_one_direction():
     assert not faults.fate("a", "b").lost
 
 
+@pytest.mark.slow
 @given(st.lists(st.lists(st.binary(max_size=50), min_size=1, max_size=4), max_size=5), st.integers(1, 30))
 def test_frames_survive_any_cut_of_the_stream(sent, step):
     """However many frames leave together, and however the stream is cut into pieces, the same frames come out, in order."""

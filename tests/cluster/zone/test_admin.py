@@ -44,6 +44,7 @@ async def test_the_admin_api_needs_the_token(guarded, http):
     assert guarded.zones["az1"].components.up("az1-node-1")
 
 
+@pytest.mark.slow
 async def test_a_ready_zone_shows_its_replicas_and_leaders(guarded, http):
     assert (await http.get(admin(guarded, "/ready"), headers=TOKEN)).status == 200
     serving = {}
@@ -55,6 +56,7 @@ async def test_a_ready_zone_shows_its_replicas_and_leaders(guarded, http):
     assert len(serving) == 4
 
 
+@pytest.mark.slow
 async def test_a_fault_is_installed_listed_and_removed_over_http(guarded, http):
     """Each change is in force when its response arrives."""
     order = {"id": "f1", "fault": {"kind": "crash", "node": "az1-node-1"}}
@@ -80,6 +82,7 @@ BAD_ORDERS = (
 )
 
 
+@pytest.mark.slow
 async def test_invalid_requests_are_rejected_with_a_message(guarded, http):
     """A body of unbounded size is not read."""
     for order, status in BAD_ORDERS:
@@ -99,6 +102,7 @@ async def metrics(http, region, node):
     return {line.rpartition(" ")[0]: float(line.rpartition(" ")[2]) for line in lines}
 
 
+@pytest.mark.slow
 async def test_metrics_count_requests_on_the_nodes_that_served_them(region, http):
     """Requests, leaders, fsyncs and elections are on the pages of the nodes that had them."""
     for number in range(20):
@@ -127,6 +131,7 @@ async def test_metrics_count_requests_on_the_nodes_that_served_them(region, http
     assert all(any(name.startswith("store_build_info") for name in page) for page in pages)
 
 
+@pytest.mark.slow
 async def test_a_muted_node_serves_without_metrics(region, http):
     await region.zones["az1"].actions.add("f", Fault.model_validate({"kind": "mute_metrics", "node": "az1-node-1"}))
     assert await metrics(http, region, "az1-node-1") == 503
@@ -136,6 +141,7 @@ async def test_a_muted_node_serves_without_metrics(region, http):
     assert isinstance(await metrics(http, region, "az1-node-1"), dict)
 
 
+@pytest.mark.slow
 async def test_an_overloaded_partition_throttles_and_recovers(make_region, http):
     region = make_region(tables=(TableConfig(name="canary", partitions=1, write_units_per_partition=2),))
     await region.start()

@@ -20,6 +20,7 @@ from tests.collector.samples import make_batch, running
 Configure = Callable[..., CollectorConfig]
 
 
+@pytest.mark.slow
 async def test_with_a_client_authority_a_certificate_is_required(config_of: Configure, tmp_path: Path) -> None:
     """Without one, or with another authority's, the handshake fails. The token is needed as well."""
     ours, others = Authority(tmp_path, "ours"), Authority(tmp_path, "others")
@@ -43,6 +44,7 @@ async def test_with_a_client_authority_a_certificate_is_required(config_of: Conf
                 await session.get(f"http://127.0.0.1:{config.port}/ready")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("section", ["cfa", "canary"])
 async def test_commands_get_in_with_a_components_certificate(config_of: Configure, tmp_path: Path, section) -> None:
     ours = Authority(tmp_path, "ours")
@@ -57,6 +59,7 @@ async def test_commands_get_in_with_a_components_certificate(config_of: Configur
             await LedgerClient.from_config(Config().model_copy(update={"collector": config})).get("/ready", {})
 
 
+@pytest.mark.slow
 async def test_the_alarm_engine_reads_the_feed_with_its_certificate(config_of: Configure, tmp_path: Path) -> None:
     """Without one it gets nothing."""
     ours = Authority(tmp_path, "ours")
@@ -75,6 +78,7 @@ async def test_the_alarm_engine_reads_the_feed_with_its_certificate(config_of: C
         await anonymous.close()
 
 
+@pytest.mark.slow
 async def test_an_unfinished_handshake_is_closed_after_the_request_timeout(
     config_of: Configure, tmp_path: Path
 ) -> None:

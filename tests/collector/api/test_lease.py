@@ -44,6 +44,7 @@ def test_a_collector_that_has_just_started_waits_for_old_leases_to_expire() -> N
     assert request(fresh, "b", LEASE_SECONDS_MAX + 0.1)[0] is True
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.floats(0.01, 8)), max_size=60))
 def test_two_engines_never_hold_the_lease_at_once(steps: list[tuple[str, float]]) -> None:
     """For any order of requests, grants do not overlap and epochs never decrease."""

@@ -154,6 +154,7 @@ async def test_a_stalled_body_times_out(config_of: Configure) -> None:
         writer.close()
 
 
+@pytest.mark.slow
 async def test_half_a_request_does_not_hold_a_connection(config_of: Configure) -> None:
     """A client that does not finish its headers in time is disconnected."""
     async with running(config_of(request_seconds=0.1)) as client:
@@ -202,6 +203,7 @@ async def test_unknown_pages_and_wrong_parameters_are_named(client: Client) -> N
         assert answer["detail"]
 
 
+@pytest.mark.slow
 async def test_many_senders_at_once_share_commits(client: Client) -> None:
     """Two hundred concurrent batches are all accepted once, in far fewer transactions."""
     batches = [make_batch(n, host=f"az{z}-canary-1") for z in (1, 2, 3, 4) for n in range(1, 51)]

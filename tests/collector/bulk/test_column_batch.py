@@ -14,6 +14,7 @@ from fivenines_core.wire.column_batch import FeedHeader, FrameError, decode, dec
 from tests.collector.bulk.frames import NOW, counts, names
 
 
+@pytest.mark.slow
 @given(
     st.dictionaries(st.integers(0, 2**24 - 1), st.integers(0, 2**32 - 1), max_size=50),
     st.dictionaries(st.integers(0, 100), st.integers(0, 255), max_size=50),
@@ -25,6 +26,7 @@ def test_counts_come_back_as_they_were_written(one: dict[int, int], other: dict[
     assert got == {"success": one, "timeout": other}
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(st.none(), st.text(min_size=1, max_size=20)), min_size=1, max_size=30))
 def test_texts_come_back_as_they_were_written(texts: list[str | None]) -> None:
     """Constant, missing, repeated and foreign ones."""

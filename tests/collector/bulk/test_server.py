@@ -110,6 +110,7 @@ REFUSALS: dict[BulkRejectionReason, tuple[int, Callable[[], bytes]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reason", REFUSALS)
 async def test_each_rejection_has_a_reason_a_count_and_no_effect(
     config_of: Configure, reason: BulkRejectionReason
@@ -125,6 +126,7 @@ async def test_each_rejection_has_a_reason_a_count_and_no_effect(
         assert await metric(client, "collector_counters_samples_total") == 1
 
 
+@pytest.mark.slow
 async def test_a_body_too_large_is_refused_before_it_is_read(client: Client) -> None:
     """413, counted, by its announced length."""
     status, reply = await post(client, bytes(MAX_BODY_BYTES + 1))
@@ -249,6 +251,7 @@ async def test_what_could_not_be_sealed_stays_open_and_is_sealed_later(config_of
     await one.close()
 
 
+@pytest.mark.slow
 async def test_late_counts_of_many_old_intervals_wait_for_room(config_of: Configure) -> None:
     """Only so many intervals are open at a time: more are answered 503 until a round has sealed some."""
     one = await writer.CounterWriter.open(config_of().data_dir, writer.CounterSettings(seal_after_seconds=0))

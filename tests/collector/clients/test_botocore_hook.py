@@ -50,6 +50,7 @@ def a_client(port: int) -> Any:
     )
 
 
+@pytest.mark.slow
 async def test_counts_wait_for_a_collector_that_comes_late(config_of: Callable[..., CollectorConfig]) -> None:
     """Nothing is lost, and nothing counted twice, when the collector is not there at first."""
     port = free_port()

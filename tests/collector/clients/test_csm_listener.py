@@ -60,6 +60,7 @@ def send(port: int, datagram: bytes, times: int) -> None:
             sender.sendto(datagram, ("127.0.0.1", port))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux says how many datagrams it dropped")
 async def test_kernel_drops_are_reported_as_unobserved() -> None:
     """Counted and dropped events together are all that were sent."""
@@ -72,6 +73,7 @@ async def test_kernel_drops_are_reported_as_unobserved() -> None:
     assert {missing.reason for _, _, _, reported in outlet.taken for missing in reported} == {"csm_dropped"}
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux says how many datagrams it dropped")
 async def test_drops_are_in_the_ledger(config_of: Callable[..., CollectorConfig]) -> None:
     """Counted and unobserved events add up to what was sent, and the feed attributes them to the customer."""
@@ -96,6 +98,7 @@ async def test_drops_are_in_the_ledger(config_of: Callable[..., CollectorConfig]
     assert {entry["vantage"] for entry in entries} == {"customer"}
 
 
+@pytest.mark.slow
 async def test_counts_wait_while_the_ledger_cannot_be_written() -> None:
     """Nothing is lost or counted twice when a write fails and later succeeds."""
     outlet = Outlet()
@@ -216,6 +219,7 @@ def test_downtime_of_the_listener_is_unobserved_for_customers_that_continue() ->
     assert DowntimeReporter(LastActivity(), 3_700.0, late_seconds=86_400.0).pop_unobserved("shop", 3_701.0) == ()
 
 
+@pytest.mark.slow
 async def test_a_restarted_collector_reports_the_gap_for_each_customer(
     config_of: Callable[..., CollectorConfig],
 ) -> None:

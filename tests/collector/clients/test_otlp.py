@@ -56,6 +56,7 @@ class Program:
         assert await asyncio.to_thread(self.provider.force_flush)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("compression", [Compression.NoCompression, Compression.Gzip])
 async def test_the_sdks_metrics_are_counted_once(
     config_of: Callable[..., CollectorConfig], temporality: AggregationTemporality, compression: Compression
@@ -145,6 +146,7 @@ async def test_a_restarted_collector_counts_from_where_its_ledger_ends(
     assert 'collector_customers_points_total{protocol="otlp",result="repeated"} 2.0' in metrics
 
 
+@pytest.mark.slow
 async def test_rejected_requests_get_a_status_and_a_reason(config_of: Callable[..., CollectorConfig]) -> None:
     """Malformed, inflated and foreign requests get a status and a reason; untimely points are a partial success."""
     bomb = gzip.compress(b"\0" * (40 * 1024 * 1024))

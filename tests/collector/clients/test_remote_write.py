@@ -188,6 +188,7 @@ async def test_a_body_that_is_too_slow_gets_a_503(config_of: Callable[..., Colle
         writer.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "headers", "status"),
     [

@@ -35,6 +35,7 @@ def attempts(held: Held) -> Held:
     return {labels: points for labels, points in held.items() if dict(labels)["__name__"] == ATTEMPTS}
 
 
+@pytest.mark.slow
 async def test_a_request_follows_the_protocol(tmp_path: Path) -> None:
     """Headers, snappy blocks, sorted labels, times in order, a zero before the first value, buckets."""
     async with fake() as receiver:
@@ -62,6 +63,7 @@ async def test_a_request_follows_the_protocol(tmp_path: Path) -> None:
     assert actual["canary_probe_duration_seconds_bucket", "+Inf"][1][-1][1] == 2
 
 
+@pytest.mark.slow
 async def test_temporary_failures_are_retried_and_nothing_is_lost(tmp_path: Path) -> None:
     """503, 429, 401, a redirect and 500 delay; every sample arrives once."""
     trouble = ((503, {}), (429, {}), (401, {}), (308, {"Location": "/elsewhere"}), (500, {}))
@@ -77,6 +79,7 @@ async def test_temporary_failures_are_retried_and_nothing_is_lost(tmp_path: Path
     assert figure(text, "collector_remote_write_samples_total") == sum(map(len, receiver.held().values()))
 
 
+@pytest.mark.slow
 async def test_retry_after_is_honoured(tmp_path: Path) -> None:
     async with fake((429, {"Retry-After": "1"})) as receiver:
         config = collector_config(tmp_path, receiver_config(receiver.url, shards=1, first_wait_seconds=0.01))
@@ -86,6 +89,7 @@ async def test_retry_after_is_honoured(tmp_path: Path) -> None:
     assert receiver.at[1] - receiver.at[0] >= 1.0
 
 
+@pytest.mark.slow
 async def test_permanently_rejected_samples_are_dropped_and_counted_without_affecting_others(tmp_path: Path) -> None:
     """After a 400, each timestamp is sent alone, and only the rejected one is dropped."""
     async with fake() as receiver:
@@ -117,6 +121,7 @@ async def test_permanently_rejected_samples_are_dropped_and_counted_without_affe
     )
 
 
+@pytest.mark.slow
 async def test_a_restarted_collector_continues_where_it_stopped(tmp_path: Path) -> None:
     """Stopped with the receiver away, started again: totals go on growing, no sample is lost, none comes twice."""
     async with fake() as receiver:
@@ -132,6 +137,7 @@ async def test_a_restarted_collector_continues_where_it_stopped(tmp_path: Path) 
             check_held(attempts(receiver.held()), await feed(client))
 
 
+@pytest.mark.slow
 async def test_a_crash_between_sending_and_recording_repeats_the_same_samples(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -173,6 +179,7 @@ def _prometheus_like(receiver: FakeReceiver) -> Callable[[ReceivedRequest], int]
     return decide
 
 
+@pytest.mark.slow
 async def test_expired_feed_entries_are_a_counted_gap(tmp_path: Path) -> None:
     """A receiver that was away for longer than the feed's retention misses entries, and export continues."""
     async with fake() as receiver:
@@ -196,6 +203,7 @@ async def test_expired_feed_entries_are_a_counted_gap(tmp_path: Path) -> None:
     assert points[-1][1] == 2 * 3  # batches 1, 5 and 6
 
 
+@pytest.mark.slow
 async def test_two_collectors_never_send_the_same_series(tmp_path: Path) -> None:
     """Set up alike, they differ by the label ``collector``; it stays over a restart, and may be chosen. A tenant's header goes along."""
     async with fake() as receiver:
@@ -212,6 +220,7 @@ async def test_two_collectors_never_send_the_same_series(tmp_path: Path) -> None
     assert receiver.seen[0].headers["X-Scope-OrgID"] == "shop"
 
 
+@pytest.mark.slow
 async def test_a_collector_that_stops_ends_its_series(tmp_path: Path) -> None:
     """Otherwise Prometheus shows their last values for five minutes more. What has not been taken is no end: it is sent again."""
     async with fake() as receiver:
@@ -229,6 +238,7 @@ async def test_a_collector_that_stops_ends_its_series(tmp_path: Path) -> None:
         assert not receiver.ended() & set(receiver.seen[-1].series)
 
 
+@pytest.mark.slow
 async def test_a_failing_receiver_does_not_delay_another(tmp_path: Path) -> None:
     async with fake() as healthy, fake() as failing:
         failing.decide = lambda _taken: 503
@@ -242,6 +252,7 @@ async def test_a_failing_receiver_does_not_delay_another(tmp_path: Path) -> None
             assert 'behind_entries{receiver="ill"} 0.0' not in await page(client)
 
 
+@pytest.mark.slow
 async def test_credentials_come_from_files_and_may_change(tmp_path: Path) -> None:
     """A bearer token is read for each request. A user name and password are sent as Basic."""
     token, password = tmp_path / "token", tmp_path / "password"
@@ -283,6 +294,7 @@ def test_a_receiver_that_cannot_work_is_refused_when_the_configuration_is_read(w
         RemoteWriteConfig.model_validate({"name": "peer", "url": "http://x/", **wrong})
 
 
+@pytest.mark.slow
 @given(
     gaps=st.lists(st.integers(0, 3000), max_size=60),
     step=st.sampled_from([200, 1000, 5000]),

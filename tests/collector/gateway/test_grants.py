@@ -103,6 +103,7 @@ async def test_the_rest_of_a_batch_is_stored_and_nobody_confirms_what_was_droppe
     assert caplog.text.count("not given to az1: 'blog'") == 1
 
 
+@pytest.mark.slow
 async def test_results_count_after_a_reload_or_a_restart_has_withdrawn_their_check(client, tmp_path):
     batch = {"readings": tuple(map(reading, ("first", "second", "third", "never")))}
     async with Centre(tmp_path, client.base).running() as centre:
@@ -125,6 +126,7 @@ async def test_results_count_although_the_grants_cannot_be_read_or_saved(client,
     assert await stored(client) == [["shop"]]
 
 
+@pytest.mark.slow
 async def test_a_check_that_the_other_gateway_of_a_pair_gave_counts(client, tmp_path, monkeypatch):
     monkeypatch.setattr(pair, "EXCHANGE_SECONDS", 0.05)
     (token := tmp_path / "token").write_text("write-token")

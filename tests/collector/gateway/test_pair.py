@@ -26,6 +26,7 @@ def make_pair(tmp_path, monkeypatch):
     return make
 
 
+@pytest.mark.slow
 async def test_changes_reach_the_other_gateway_also_after_it_was_down(make_pair):
     a, b = make_pair()
     first = a.add("first")

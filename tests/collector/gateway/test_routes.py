@@ -78,6 +78,7 @@ def test_a_location_may_have_canary_in_its_name():
     assert foreign_part(read_outline(batch), "a-canary", ["a", "a-canary"]) is None
 
 
+@pytest.mark.slow
 async def test_a_token_opens_only_its_own_routes(centre):
     secret = centre.add("az1", "shop")
     centre.add("az2", "blog")
@@ -142,6 +143,7 @@ async def test_a_lost_registry_revokes_nobody(alone):
     assert (await alone.get("/v1/assignment", "perhaps-added-just-before"))[0] == 503
 
 
+@pytest.mark.slow
 async def test_a_location_gets_only_the_confirmation_requests_of_its_checks(centre):
     failing, secret = centre.add("az1", "shop", "private"), centre.add("az2", "shop")
     after = (await centre.get("/v1/asks", secret))[1]["after"]
@@ -174,6 +176,7 @@ async def test_without_a_collector_a_batch_is_certainly_not_stored(alone):
     assert await alone.get("/ready", None) == (503, {"ready": False})
 
 
+@pytest.mark.slow
 async def test_the_gateways_own_wrong_token_is_not_the_canarys(config_of, tmp_path):
     (tmp_path / "token").write_text("write-token")
     async with running(config_of(token_file=tmp_path / "token")) as collector:

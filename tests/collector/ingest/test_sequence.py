@@ -2,6 +2,7 @@
 
 from itertools import pairwise
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -10,6 +11,7 @@ from collector.ingest import sequence
 numbers = st.lists(st.integers(1, 40), max_size=80)
 
 
+@pytest.mark.slow
 @given(numbers)
 def test_ranges_hold_exactly_what_was_added(arrivals: list[int]) -> None:
     """In any order and with repeats, the ranges contain what arrived and nothing else."""

@@ -105,6 +105,7 @@ class FakeRouter:
         return runner
 
 
+@pytest.mark.slow
 async def test_a_failure_is_shown_with_its_routers_outcome(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -83,6 +83,7 @@ def test_two_locations_can_lose_their_uplinks_together() -> None:
     assert tally(arrivals(failing(ZONES[1:]), offline=ZONES[1:])) == (0, 48)
 
 
+@pytest.mark.slow
 def test_an_uplink_can_be_lost_for_hours() -> None:
     hours = range(70, 7300)
     batches = arrivals(failing(during=hours), zones=ZONES[1:], silence=hours, every=60, seconds=7310)
@@ -183,6 +184,7 @@ def test_failures_of_an_unshared_check_count_while_the_collector_is_away() -> No
     assert tally(without(arrivals(failing(), offline=ZONES), "shop", ZONES[:2])) == (24, 0)
 
 
+@pytest.mark.slow
 def test_the_last_failure_of_a_location_that_stopped_running_a_check_expires() -> None:
     late = range(3800, 3870)
 

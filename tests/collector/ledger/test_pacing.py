@@ -96,6 +96,7 @@ async def test_backlogs_take_turns_and_a_repeat_keeps_its_place(monkeypatch):
     assert ingested == [b"a", b"b", b"c", b"b"]
 
 
+@pytest.mark.slow
 async def test_large_batches_that_arrive_twice_at_once_count_once(tmp_path):
     now = int(time.time())
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path)) as client:

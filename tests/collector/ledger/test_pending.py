@@ -75,6 +75,7 @@ def test_a_power_cut_costs_a_minute_that_shows_as_unobserved(tmp_path, monkeypat
         assert send(ledger, [101])[0].cursor > 100
 
 
+@pytest.mark.slow
 async def test_a_kill_while_nothing_can_be_written_reuses_no_cursor(tmp_path):
     ledger = Ledger(tmp_path)
     send(ledger, range(1, 11))
@@ -112,6 +113,7 @@ def test_memory_is_bounded_and_every_probe_is_counted_or_unobserved(tmp_path, mo
     assert counted + sum(held.unobserved.values()) == 600
 
 
+@pytest.mark.slow
 async def test_the_feed_goes_on_while_the_ledger_is_full(config_of, monkeypatch, caplog):
     monkeypatch.setattr(upkeep, "ROUND_SECONDS", 0.02)
     config, usual = config_of(), schema.PRAGMAS

@@ -94,6 +94,7 @@ def test_a_lost_page_of_rows_costs_only_those_and_is_named(original, tmp_path, t
     assert {finding.kind for finding in verify([(folder, None)]).findings} <= {"interval_missing"}
 
 
+@pytest.mark.slow
 def test_the_command_salvages_a_truncated_file(original, tmp_path):
     folder = shutil.copytree(original, tmp_path / "copy")
     os.truncate(database_path(folder), database_path(folder).stat().st_size - 3 * PAGE - 100)
@@ -116,6 +117,7 @@ def test_commits_in_the_write_ahead_log_are_salvaged(tmp_path):
         assert database.execute("SELECT n0 FROM running").fetchall() == [(1,)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_found_by_a_write", [True, False])
 async def test_a_running_collector_repairs_itself(config_of, monkeypatch, is_found_by_a_write):
     monkeypatch.setattr(upkeep, "ROUND_SECONDS", 0.02)
@@ -138,6 +140,7 @@ async def test_a_running_collector_repairs_itself(config_of, monkeypatch, is_fou
     assert verify([(config.data_dir, None)]).findings == []
 
 
+@pytest.mark.slow
 def test_a_kill_during_the_replacement_loses_nothing(original, tmp_path, monkeypatch):
     folder = shutil.copytree(original, tmp_path / "copy")
     ledger = Ledger(folder)
@@ -152,6 +155,7 @@ def test_a_kill_during_the_replacement_loses_nothing(original, tmp_path, monkeyp
     assert stored_counts(folder) - stored_counts(original) == {Outcome.SUCCESS: 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_old", [True, False])
 async def test_the_file_shrinks_once_there_is_room_for_it(original, tmp_path, monkeypatch, is_old):
     folder = shutil.copytree(original, tmp_path / "copy")
@@ -203,6 +207,7 @@ def test_thinning_keeps_the_ends_of_each_outage_and_an_hourly_sample(tmp_path, m
     assert stored_counts(tmp_path) == {Outcome.UNREACHABLE: 131}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("table", ["header", "identity", "senders", "series", "feed", "sqlite_sequence"])
 async def test_a_damaged_ledger_on_a_full_disk_serves_the_feed_and_is_repaired_later(
     original, tmp_path, monkeypatch, table

@@ -112,6 +112,7 @@ async def test_late_data_and_exclusions_reach_what_is_in_parquet_only(worlds: Ca
     assert [row.counts for row in await world.rows()] == [row.counts for row in first]
 
 
+@pytest.mark.slow
 async def test_a_crash_between_writing_a_file_and_recording_it_is_recovered(
     worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -133,6 +134,7 @@ async def test_a_crash_between_writing_a_file_and_recording_it_is_recovered(
     assert count(database_path(again.config.data_dir), "SELECT count(*) FROM sealed") == 0
 
 
+@pytest.mark.slow
 async def test_an_unwritable_history_blocks_nothing(worlds: Callable[..., World], tmp_path: Path) -> None:
     """It is counted and tried again; the rows stay in SQLite meanwhile."""
     blocked = tmp_path / "blocked"
@@ -212,6 +214,7 @@ async def test_several_collectors_give_the_same_history_as_one(tmp_path: Path, s
             await world.close()
 
 
+@pytest.mark.slow
 async def test_the_first_query_after_a_start_includes_the_history(worlds: Callable[..., World]) -> None:
     """If the manifests have not been loaded yet, the reader loads them itself."""
     world = worlds()
@@ -258,6 +261,7 @@ def test_the_footer_cache_is_bounded(tmp_path: Path) -> None:
     assert (len(little), "b" in little) == (1, True)
 
 
+@pytest.mark.slow
 async def test_a_report_does_not_delay_a_small_query(
     worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
 ) -> None:

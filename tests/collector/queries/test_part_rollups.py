@@ -41,6 +41,7 @@ async def assert_exact(reader, start=HOUR):
     assert (requests_by(failing), failing.start.tolist()) == ({"shop/t7": 100}, [HOUR + 600])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [HOUR, HOUR + 600])
 async def test_the_sums_are_the_same_before_and_after_the_roll_up(reader, start):
     await assert_exact(reader, start)
@@ -71,6 +72,7 @@ async def test_a_correction_is_seen_at_once(reader, tmp_path):
     assert requests_by(failing, "excluded") == {True: 50, False: 50}
 
 
+@pytest.mark.slow
 async def test_a_damaged_file_is_ignored_and_then_replaced(reader, tmp_path):
     (tmp_path / FILE_NAME).write_bytes(b"damaged" * 1000)
     await assert_exact(reader)

@@ -72,6 +72,7 @@ async def test_a_redirect_loop_and_a_missing_file_are_named(config_of, tmp_path)
     assert "absent" in result.message
 
 
+@pytest.mark.slow
 async def test_a_private_ca_is_trusted_only_if_named(config_of, tmp_path):
     authority, tls = Authority(tmp_path, "ours"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(*authority.issue("shop"))

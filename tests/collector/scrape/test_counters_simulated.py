@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -66,6 +67,7 @@ def play(server: Server, steps: list[tuple[object, ...]]) -> Server:
     return server
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(requests, requests, scrapes, restarts)))
 def test_across_restarts_everything_scraped_is_counted_once(steps: list[tuple[object, ...]]) -> None:
     """Only what happened between the last scrape and the restart is lost."""
@@ -73,6 +75,7 @@ def test_across_restarts_everything_scraped_is_counted_once(steps: list[tuple[ob
     assert server.counted == server.expected <= server.happened
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(requests, requests, scrapes)))
 def test_without_restarts_nothing_is_lost(steps: list[tuple[object, ...]]) -> None:
     """Missed scrapes change nothing: the next one that comes brings it all."""
@@ -80,6 +83,7 @@ def test_without_restarts_nothing_is_lost(steps: list[tuple[object, ...]]) -> No
     assert server.counted == server.happened
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(requests, requests, scrapes, restarts, recreations)))
 def test_recreated_tables_never_count_their_history_again(steps: list[tuple[object, ...]]) -> None:
     """This holds if the page has a start time.
@@ -90,6 +94,7 @@ def test_recreated_tables_never_count_their_history_again(steps: list[tuple[obje
     assert server.counted <= server.happened
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(requests, requests, scrapes, restarts)))
 def test_a_page_without_start_time_never_counts_twice_over_restarts(steps: list[tuple[object, ...]]) -> None:
     """A restart that the values do not show costs a part of the growth."""

@@ -44,6 +44,7 @@ class Shop(FakeServer):
         return web.Response(body=body, headers=headers, status=self.status)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", [generate_latest, openmetrics])
 async def test_growth_of_two_replicas_reaches_feed_and_ledger(
     config_of: Callable[..., CollectorConfig], form: Callable[[CollectorRegistry], bytes]

@@ -84,6 +84,7 @@ async def test_states_are_repeated(config_of: Callable[..., CollectorConfig], mo
         assert {t.target: t.up for t in last.targets} == {"az1-router-1": True, "az1-router-2": False}
 
 
+@pytest.mark.slow
 async def test_scrapes_that_bring_nothing_are_unobserved(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -105,6 +106,7 @@ async def test_scrapes_that_bring_nothing_are_unobserved(
     assert sum(row["count"] for row in rows) <= failed
 
 
+@pytest.mark.slow
 async def test_a_stale_page_counts_as_a_silent_server(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:

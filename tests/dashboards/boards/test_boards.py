@@ -17,6 +17,7 @@ ROOT = Path(__file__).resolve().parents[3]
 BOARD = BOARDS["region-now"]
 
 
+@pytest.mark.slow
 def test_the_dashboards_are_valid_and_current() -> None:
     """Rules kept, PromQL parses, the checked-in JSON is what the code makes."""
     assert check() == []
@@ -31,6 +32,7 @@ def test_a_build_writes_the_boards_that_are_checked_in(tmp_path: Path) -> None:
     assert written == {path.name: path.read_bytes() for path in GENERATED.glob("*.json")}
 
 
+@pytest.mark.slow
 def test_a_stale_file_is_found(tmp_path: Path) -> None:
     """The message names the command that regenerates it."""
     assert any("fivenines dashboards build" in problem for problem in check(tmp_path))

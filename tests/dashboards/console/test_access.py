@@ -18,6 +18,7 @@ OTHER_ORIGINS = (
 )
 
 
+@pytest.mark.slow
 async def test_a_trusted_proxy_names_operators_and_viewers(tmp_path):
     async with company_in(tmp_path, private=True, login=LOGIN) as company:
         readers = (ANN, BOB, {}, ANN | {"X-User": ""})
@@ -42,6 +43,7 @@ async def test_a_user_header_from_another_address_is_refused(tmp_path):
         assert await company.actions() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("proxy", "published", "status"), [("127.0.0.1", (), 401), ("192.0.2.1", ("db",), 200)])
 async def test_routes_that_bypass_the_proxys_login_ignore_its_headers(tmp_path, proxy, published, status):
     login = LOGIN | {"trusted_proxies": proxy}
@@ -54,6 +56,7 @@ async def test_routes_that_bypass_the_proxys_login_ignore_its_headers(tmp_path, 
             assert (await company.console("GET", path, ANN)).status == 200, path
 
 
+@pytest.mark.slow
 async def test_a_write_from_another_origin_is_refused(tmp_path):
     async with company_in(tmp_path, login=LOGIN) as company:
         session = cookie(await company.sign_in("ann"))
@@ -78,6 +81,7 @@ async def test_the_cookie_is_hidden_from_scripts_and_secure_on_https(tmp_path):
             assert int(own["max-age"]) >= 30 * 86_400
 
 
+@pytest.mark.slow
 async def test_a_standby_does_not_call_a_good_link_bad_or_pretend_to_sign_out(tmp_path):
     async with company_in(tmp_path, private=True) as company:
         session, links = await company.sign_in("ann"), (await company.invite("bob"), await company.page("db"))
@@ -86,6 +90,7 @@ async def test_a_standby_does_not_call_a_good_link_bad_or_pretend_to_sign_out(tm
             assert (await company.console("POST", path, cookie(session), NOTICE)).status == 503, path
 
 
+@pytest.mark.slow
 async def test_no_link_cookie_or_token_is_logged_stored_or_passed_on(tmp_path, caplog):
     caplog.set_level(logging.DEBUG)
     async with company_in(tmp_path, private=True) as company:

@@ -8,6 +8,8 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from dashboards.config import ConsoleConfig
 from dashboards.console.app import run
 from tests.cfa.shell_world import running
@@ -57,6 +59,7 @@ async def test_the_console_does_not_lend_its_place_on_the_machine(tmp_path: Path
     assert "set cfa.operator_token_file" in text
 
 
+@pytest.mark.slow
 async def test_a_standby_is_named_and_links_to_the_other_console(tmp_path: Path) -> None:
     """The link leads to the same page there."""
     (tmp_path / "pair").write_text("pair")

@@ -96,6 +96,7 @@ def trouble_incidents() -> list[Incident]:
     )
 
 
+@pytest.mark.slow
 async def test_a_field_that_cannot_be_read_hides_no_incident() -> None:
     answers = answers_of(flapping().evaluator)
     (incident,) = answers["open"]
@@ -112,6 +113,7 @@ async def test_a_field_that_cannot_be_read_hides_no_incident() -> None:
     assert "2 incidents" in render_banner(read_as(answers["status"], Status), both).plain
 
 
+@pytest.mark.slow
 async def test_an_incident_that_cannot_be_worded_is_listed_by_its_summary(tmp_path) -> None:
     """Another release may have stored a kind of trouble that this one does not know."""
     odd = replace(trouble_incidents()[0], scope={"trouble": "unheard_of"}, summary="Something new is wrong")

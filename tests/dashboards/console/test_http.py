@@ -34,6 +34,7 @@ async def test_health_follows_the_alarm_engine(start: Start) -> None:
         assert (await get(f"{running.url}/api/health"))[0] == 200
 
 
+@pytest.mark.slow
 async def test_a_hanging_engine_does_not_hang_the_console(start: Start) -> None:
     """Health and the page respond within the timeout, and give the reason."""
     async with start("well") as running:
@@ -48,6 +49,7 @@ async def test_a_hanging_engine_does_not_hang_the_console(start: Start) -> None:
         assert "No alarm engine" in page
 
 
+@pytest.mark.slow
 async def test_a_missing_engine_is_reported(start: Start) -> None:
     """Nothing listens there: 503 from health and JSON, a page that says so."""
     async with start("well") as running:
@@ -55,6 +57,7 @@ async def test_a_missing_engine_is_reported(start: Start) -> None:
         assert "is not understood" in (await get(f"{running.url}/"))[1]
 
 
+@pytest.mark.slow
 async def test_many_browsers_share_one_upstream_request(start: Start) -> None:
     """A hundred concurrent clients cause one request, and another only when its response is stale."""
     async with start("well") as running:
@@ -64,6 +67,7 @@ async def test_many_browsers_share_one_upstream_request(start: Start) -> None:
         assert running.fake.requests["/v1/status"] <= 2 + (time.monotonic() - began) // FRESH_SECONDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "path", "words"),
     [
@@ -89,6 +93,7 @@ async def test_the_page_is_complete_without_javascript(start: Start, name: str, 
         assert "onclick" not in page
 
 
+@pytest.mark.slow
 async def test_an_incident_has_its_own_page(start: Start) -> None:
     """With examples and their request ids; an unknown one is 404."""
     async with start("zone_down") as running:
@@ -99,6 +104,7 @@ async def test_an_incident_has_its_own_page(start: Start) -> None:
         assert (await get(f"{running.url}/incidents/i-unknown"))[0] == 404
 
 
+@pytest.mark.slow
 async def test_everything_is_escaped() -> None:
     """A hostile summary, host or reason is text, never markup."""
     evil = "<script>alert(1)</script>\"'"
@@ -148,6 +154,7 @@ async def test_json_is_passed_on_unchanged(start: Start) -> None:
         assert (await get(f"{running.url}/nowhere"))[0] == 404
 
 
+@pytest.mark.slow
 async def test_a_slow_ledger_does_not_delay_the_state(start: Start) -> None:
     """The row is there while its graphs still load."""
     async with start("zone_down") as running:

@@ -3,6 +3,7 @@
 import io
 
 import msgspec
+import pytest
 from rich.console import Console
 
 from fivenines.commands.display.overview import render_overview
@@ -47,6 +48,7 @@ async def test_a_silent_location_is_on_the_first_screen_and_is_never_all_healthy
     assert bad.index("Location &lt;b&gt;az1 is silent") < bad.index('id="services"')
 
 
+@pytest.mark.slow
 async def test_one_location_adds_nothing_to_the_pages() -> None:
     story = Story({"shop": {}}, locations=("local",))
     story.run(40)
@@ -55,6 +57,7 @@ async def test_one_location_adds_nothing_to_the_pages() -> None:
         assert "Locations" not in text_of(page.partition("<footer>")[0])
 
 
+@pytest.mark.slow
 async def test_a_location_that_does_not_run_a_check_is_not_missing_data() -> None:
     story = Story({"shop": {}}, locations=("az1", "az2"))
     story.run(40)

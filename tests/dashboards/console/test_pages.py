@@ -32,6 +32,7 @@ def wait_for_graphs(monkeypatch):
     monkeypatch.setattr("dashboards.console.histories.WAIT_SECONDS", 60.0)
 
 
+@pytest.mark.slow
 async def test_few_services_are_shown_in_detail_with_graphs_that_fit() -> None:
     story = Story({"shop": SHOP, "db": {}}, locations=("az1", "az2"), time_zone="Europe/Berlin")
     story.run(40)
@@ -65,6 +66,7 @@ async def test_the_bundled_store_shows_its_zones_tables_and_a_drill() -> None:
     assert 1 - store["full_budget_remaining"] == pytest.approx(page["evidence"]["budget_burned"], rel=0.5)
 
 
+@pytest.mark.slow
 async def test_an_incident_has_its_response_graph_related_services_and_runbook() -> None:
     story = Story({"shop": SHOP | {"needs": ["db", "cache"], "page_after": "5s"}, "db": {}, "cache": {}, "mail": {}})
     story.failure_of = lambda _: {"attributes": {"body": HOSTILE, "header.server": "<b>nginx</b>"}}
@@ -81,6 +83,7 @@ async def test_an_incident_has_its_response_graph_related_services_and_runbook()
     assert 'href="https://wiki.example/shop"' in page
 
 
+@pytest.mark.slow
 async def test_an_outage_has_the_duration_and_cost_of_its_notification() -> None:
     story = Story({"shop": {"objective": "99.9 %", "page_after": "5s"}})
     story.run(10)
@@ -94,6 +97,7 @@ async def test_an_outage_has_the_duration_and_cost_of_its_notification() -> None
     assert not missing(service, f"resolved after {lasted}", "of downtime since", "Healthy now, but below its objective")
 
 
+@pytest.mark.slow
 async def test_failed_probes_of_one_location_are_no_downtime() -> None:
     story = Story({"cache": {}}, locations=world.ZONES)
     story.run(60, lambda probe: probe.location == "az1" and probe.second in (5, 25))

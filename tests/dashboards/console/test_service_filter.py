@@ -17,6 +17,7 @@ def shared_incident():
     return story, story.sent[0].incident.id
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("services", "button", "silenced"),
     [

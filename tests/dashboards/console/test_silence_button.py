@@ -22,6 +22,7 @@ def press_silence(story):
     return silence_text(incident)
 
 
+@pytest.mark.slow
 def test_it_mutes_the_services_that_still_fail_and_no_other():
     story = Story({"api": {}, "blog": {}, "shop": {}, "wiki": {}})
     story.run(10, down("api", "blog", "shop"))
@@ -34,6 +35,7 @@ def test_it_mutes_the_services_that_still_fail_and_no_other():
     assert (story.sent[-1].notify, story.sent[-1].incident.services) == ("trigger", ("wiki",))
 
 
+@pytest.mark.slow
 def test_on_a_locations_ticket_it_mutes_no_page():
     story = Story({"blog": {}, "shop": {}}, locations=ZONES)
     story.run(40, lambda probe: probe.location == "az1")

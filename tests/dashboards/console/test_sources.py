@@ -1,5 +1,7 @@
 """Checks, servers and clients side by side, and headlines that agree with what stands below them."""
 
+import pytest
+
 from fivenines.commands.display.overview import render_service_detail
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail
@@ -8,6 +10,7 @@ from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.real_engine import printed
 
 
+@pytest.mark.slow
 async def test_only_a_service_with_traffic_has_three_figures_and_three_lines():
     shop, only_checked = await pages(sample_traffic.few_services(), "/services/shop", "/services/checkout-api")
     assert not missing(shop, "from outside 99.9700 %", "that arrive 93.05 %", "callers get No data")

@@ -34,6 +34,7 @@ async def test_a_viewer_reads_the_week_of_all_services_or_of_one_team(tmp_path):
         assert "payments" not in of_web.text
 
 
+@pytest.mark.slow
 async def test_only_teams_with_services_have_a_report(tmp_path):
     async with company_in(tmp_path, SERVICES) as company:
         tab = await company.console("GET", "/reports")

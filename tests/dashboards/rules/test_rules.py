@@ -46,6 +46,7 @@ def test_thresholds_are_the_workbooks_factors_of_the_budget() -> None:
         assert share * 100 == Decimal(burn.share.split()[0])
 
 
+@pytest.mark.slow
 def test_no_ratio_is_made_from_ratios() -> None:
     """Ratios are read by people and dashboards; every expression is made from counts."""
     for name, text in render_files().items():

@@ -75,6 +75,7 @@ async def status_page(story, **settings):
             yield site
 
 
+@pytest.mark.slow
 async def test_the_page_shows_titles_local_times_updates_and_maintenance(story):
     async with status_page(story, public_services=["shop"]) as site:
         during = (await site.get("/status")).text
@@ -88,12 +89,14 @@ async def test_the_page_shows_titles_local_times_updates_and_maintenance(story):
     assert "All services are operational" in after
 
 
+@pytest.mark.slow
 async def test_the_legend_has_only_the_colours_of_the_bars(story):
     async with status_page(story) as site:
         page = (await site.get("/status")).text
     assert re.findall(r'<li class="(\w+)"', page) == ["disrupted", "no_data"]
 
 
+@pytest.mark.slow
 async def test_the_feed_is_valid_for_any_text_and_changes_only_with_its_entries(story):
     async with status_page(story) as site:
         first = await site.get("/status/feed.atom")
@@ -112,6 +115,7 @@ async def test_the_feed_is_valid_for_any_text_and_changes_only_with_its_entries(
     assert "&lt;script&gt;alert(1)" in feeds[1].findtext("entry/content", "", ATOM)
 
 
+@pytest.mark.slow
 async def test_a_notice_is_never_shown_below_an_all_clear(story):
     story.run(60)
     story.act("notice", "n-1", text="Cards <fail>", services=("shop",))
@@ -124,6 +128,7 @@ async def test_a_notice_is_never_shown_below_an_all_clear(story):
     assert ("Cards" in later_page, "are operational" in later_page, "(ended)" in later_feed) == (False, True, True)
 
 
+@pytest.mark.slow
 async def test_the_logo_is_public_and_runs_no_script(story, tmp_path):
     (tmp_path / "token").write_text("s3cret")
     (tmp_path / "logo").write_text('<svg xmlns="http://www.w3.org/2000/svg"/>')
@@ -144,6 +149,7 @@ def test_an_unsuitable_logo_is_explained(tmp_path, size, problem):
         read_logo(tmp_path / "logo.png")
 
 
+@pytest.mark.slow
 async def test_badges_show_the_title_and_since_when(story):
     async with status_page(story) as site:
         badges = [await site.get(f"/status/badges/shop/{kind}.svg") for kind in ("state", "availability")]
@@ -154,6 +160,7 @@ async def test_badges_show_the_title_and_since_when(story):
     assert badges[0].headers["Cross-Origin-Resource-Policy"] == "cross-origin"
 
 
+@pytest.mark.slow
 async def test_without_the_alarm_engine_nothing_is_operational(story):
     story.run(60)
     async with status_page(story, public_services=["shop"]) as site:
@@ -171,6 +178,7 @@ async def test_without_the_alarm_engine_nothing_is_operational(story):
     assert ("no data" in badge, old_feed) == (True, feed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("published", "status"), [([], 401), (["shop"], 200)])
 async def test_a_login_is_needed_unless_services_are_published(story, tmp_path, published, status):
     (tmp_path / "token").write_text("s3cret")
@@ -181,6 +189,7 @@ async def test_a_login_is_needed_unless_services_are_published(story, tmp_path, 
         assert (await site.get("/status/badges/vault/state.svg")).status == (404 if published else 401)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("published", "origin"), [([], None), (["shop"], "*")])
 async def test_other_sites_may_frame_the_page_and_read_only_published_data(story, published, origin):
     async with status_page(story, public_services=published) as site:
@@ -190,6 +199,7 @@ async def test_other_sites_may_frame_the_page_and_read_only_published_data(story
     assert data.get("Access-Control-Allow-Origin") == origin
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/status", "/status/", "/status/feed.atom"])
 async def test_every_link_stays_within_the_published_path(story, path):
     prefix = "https://example.com/uptime"

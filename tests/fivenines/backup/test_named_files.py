@@ -178,6 +178,7 @@ def pem():
     return subprocess.run(command.split(), capture_output=True, text=True, check=True).stdout
 
 
+@pytest.mark.slow
 def test_every_marked_setting_is_filled():
     filled = set()
     for fill in map(Filler, range(len(LOGINS))):
@@ -211,6 +212,7 @@ def add(folder, text):
         file.write(text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "reason"), [("../slack", "is outside"), ("lost", "is not a file"), ("big", "has more than")]
 )
@@ -224,6 +226,7 @@ def test_a_file_that_is_left_out_is_named(fivenines, original, empty, name, reas
     assert "a destination cannot be used" in fivenines(empty, "restore", "../backup.tar").output
 
 
+@pytest.mark.slow
 def test_the_modules_that_a_python_check_imports_are_restored(fivenines, original, empty):
     (original / "fivenines.yaml").write_text("services: {shop: {python: 'probe.py:run'}}")
     for name, text in {"probe": "import os, first", "first": "from second import x", "second": "", "other": ""}.items():
@@ -233,6 +236,7 @@ def test_the_modules_that_a_python_check_imports_are_restored(fivenines, origina
     assert {path.stem for path in empty.glob("*.py")} == {"probe", "first", "second"}
 
 
+@pytest.mark.slow
 def test_an_ordinary_installation_is_only_told_of_its_unset_variable(fivenines, original, empty, monkeypatch):
     add(original, "gateway: {listen: '127.0.0.1:9'}\nbackup: ../backups\nnotify:\n  slack: ${HOOK}")
     monkeypatch.setenv("HOOK", URL + SECRET)
@@ -243,6 +247,7 @@ def test_an_ordinary_installation_is_only_told_of_its_unset_variable(fivenines, 
     assert "cannot be used" not in output
 
 
+@pytest.mark.slow
 def test_a_restore_names_a_deleted_file_that_it_brings_back(fivenines, original):
     token = original / "locations/office"
     token.parent.mkdir()

@@ -150,6 +150,7 @@ async def test_a_process_that_ends_during_a_reload_does_not_hold_back_or_hide_th
         assert text in said
 
 
+@pytest.mark.slow
 def test_files_that_were_built_are_listed():
     first, *_, last = render_files()
     Path("out", last).mkdir(parents=True)

@@ -76,6 +76,7 @@ NAMES = st.sampled_from(["shop", "a", "on", "42", "x.y"])
 LINES = st.lists(st.sampled_from(["# note", "", "cfa:", "  port: 1", "services:", "  shop:", "    - http://a/", "  a: http://b/", "  on: [http://c/]", "    checks: []", "notify:", "  - log: x", "- log: y", "text: |", "  more", "  # less"]))  # fmt: skip
 
 
+@pytest.mark.slow
 @given(LINES, NAMES, st.booleans())
 def test_whatever_is_added_nothing_is_lost(lines: list[str], name: str, ends: bool) -> None:
     """The lines that were there are all there, in their order, at least as the beginning or the end of a longer one."""

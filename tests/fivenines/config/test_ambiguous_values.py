@@ -81,6 +81,7 @@ def test_a_check_that_expects_a_redirect_does_not_inherit_follow():
     )
 
 
+@pytest.mark.slow
 def test_editors_know_the_keys_of_every_kind():
     definitions = json_schema()["$defs"]
     for name in ("ShortCheck", "Service"):

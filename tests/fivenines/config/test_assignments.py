@@ -98,6 +98,7 @@ def variables(monkeypatch):
         monkeypatch.setenv(name, value)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("variables")
 def test_a_joined_canary_gets_the_settings_that_it_would_read_from_the_file():
     config = centre(EVERYTHING)
@@ -326,6 +327,7 @@ def test_a_command_runs_only_as_it_was_allowed(allowed, check, runs):
     assert reasons(result) == ({} if runs else {"s": "not_allowed"})
 
 
+@pytest.mark.slow
 def test_python_is_imported_only_once_it_is_allowed(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", list(sys.path))

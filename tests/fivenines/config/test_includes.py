@@ -95,6 +95,7 @@ async def test_a_reload_sees_changed_and_new_files(files):
     assert "warning: etc/d/b.yaml:1: services.b.within" in str(outcome)
 
 
+@pytest.mark.slow
 async def test_a_reload_refuses_a_check_that_cannot_run(files):
     reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
     files("include: d/*.yaml", d_b="services:\n  b: {kind: python, probe: nowhere}")

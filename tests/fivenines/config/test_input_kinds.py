@@ -77,6 +77,7 @@ def warnings(text):
     return "\n".join(parse(text, "my.yaml").origin.warnings)
 
 
+@pytest.mark.slow
 def test_every_list_of_texts_has_a_kind():
     known = {*ListOf, *FREE_TEXT, Calendar.HOURS, FilePlace.REPORTS}
     unmarked = {
@@ -88,6 +89,7 @@ def test_every_list_of_texts_has_a_kind():
     assert unmarked == LISTS_OF_TEXT
 
 
+@pytest.mark.slow
 def test_every_duration_and_time_zone_has_a_kind():
     for path, shape in positions():
         if shape.types == {"string", "number"} and shape.setting != "objective":

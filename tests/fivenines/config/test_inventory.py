@@ -65,6 +65,7 @@ def test_built_in_defaults_apply() -> None:
     assert (shop.checks["shop"].interval_seconds, shop.checks["shop"].timeout_seconds) == (2, 2)
 
 
+@pytest.mark.slow
 def test_the_resolved_file_gives_the_same_inventory_without_containing_it(tmp_path: Path) -> None:
     config = parse(f"{FILE}state_dir: {tmp_path}", "my.yaml")
     save(tmp_path, config, resolve_monitoring(config, tmp_path))
@@ -124,6 +125,7 @@ async def test_a_reload_of_an_alert_setting_updates_the_canary_and_restarts_the_
         assert config.canary.inventory.services["shop"].page_after_seconds == 60
 
 
+@pytest.mark.slow
 async def test_the_engine_returns_to_the_old_settings_if_a_canary_cannot_take_the_new(tmp_path: Path) -> None:
     class Refusing(RecordingRunner):
         async def update(self, canary, config, /):

@@ -62,6 +62,7 @@ def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:
         load(binary)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=200))
 def test_any_text_gives_a_configuration_or_a_configuration_error(text: str) -> None:
     """No text makes the parser fail in any other way."""

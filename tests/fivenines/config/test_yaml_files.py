@@ -62,6 +62,7 @@ def test_an_emoji_may_be_escaped_as_in_json() -> None:
     assert parse(json.dumps({"cfa": {"region": "🌍"}}), "a").cfa.region == "🌍"
 
 
+@pytest.mark.slow
 def test_units_are_understood_by_the_reader_and_by_the_schema() -> None:
     text = """
 services: {a: [{url: tls://a, min_days: 2w, deadline_seconds: 500 ms}]}
@@ -156,6 +157,7 @@ def test_no_refusal_shows_a_password(text: str) -> None:
     assert "hunter2" not in problem(text)
 
 
+@pytest.mark.slow
 def test_a_thousand_mistakes_are_counted_at_once() -> None:
     checks = "".join(f"  - {{kind: tcp, name: c{n}, host: h, port: 1, timeout: 3}}\n" for n in range(1000))
     began = time.thread_time()

@@ -55,6 +55,7 @@ def health(*options):
     return result.exit_code, [process["state"] for process in json.loads(result.stdout)["processes"]]
 
 
+@pytest.mark.slow
 def test_health_follows_a_process_through_a_crash_and_a_stop(start):
     assert health() == (1, [])
     process = start()
@@ -76,6 +77,7 @@ def test_one_frozen_process_makes_the_machine_unhealthy(start):
     assert (status, sorted(states)) == (1, ["frozen", "healthy"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["state_dir: state", "# state_dir: old\nstate_dir: 'state'", "state_dir: ${STATE}"])
 def test_health_finds_the_configured_folder(start, monkeypatch, text):
     monkeypatch.setenv("STATE", "state")
@@ -85,6 +87,7 @@ def test_health_finds_the_configured_folder(start, monkeypatch, text):
     assert health("--config", "other.yaml") == (0, ["healthy"])
 
 
+@pytest.mark.slow
 def test_in_an_image_health_needs_no_option_no_valid_file_and_no_models(start, monkeypatch):
     monkeypatch.setenv("FIVENINES_HEALTH_DIR", "long" * 30)
     Path("fivenines.yaml").write_text("services: [")

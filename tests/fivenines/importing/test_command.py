@@ -69,6 +69,7 @@ def test_an_existing_file_keeps_its_text_and_meaning(old):
     assert (shop.service, shop.cadence_seconds, bool(shop.follow), bool(api.follow)) == ("shop-2", 60, False, True)
 
 
+@pytest.mark.slow
 def test_a_second_import_adds_only_what_is_new():
     secret = {"headers": {"X-Api-Key": "k3y-k3y"}, "alerts": [{"type": "slack"}]}
     alerting = {"slack": {"webhook-url": "https://hooks.example/T0"}}
@@ -157,6 +158,7 @@ def test_any_name_becomes_a_valid_service_and_stays_text():
     assert loaded["cafe-sud"].title == "Café Süd"
 
 
+@pytest.mark.slow
 def test_an_upptime_file_is_imported(monkeypatch):
     report = imported({".upptimerc.yml": """
         workflowSchedule: {uptime: "*/10 * * * *"}

@@ -44,6 +44,7 @@ def accepts(response):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "healthy", "broken"),
     [

@@ -99,6 +99,7 @@ def notification(**config):
     return report["destinations"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "expected"),
     [

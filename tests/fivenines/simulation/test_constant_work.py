@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from cluster.contract.store import ItemKey
 from cluster.faults.fault import Fault, FaultKind
 from fivenines.practice.simulated_store.world import TABLE
@@ -37,6 +39,7 @@ async def test_a_miss_costs_memds_what_a_hit_does(s):
     assert warm == fast == await cost(s) == (200, 31)
 
 
+@pytest.mark.slow
 @simulated_test(scrub_seconds=600.0)
 async def test_a_bimodal_cache_sends_no_lookup_until_it_is_cold(s):
     """The setting alone selects it."""

@@ -123,6 +123,7 @@ async def test_one_region_of_two_loses_power_and_converges_afterwards(g):
     assert await g.scrubbed() == (0, 0, 0)
 
 
+@pytest.mark.slow
 @globe("eventual", count=2)
 async def test_transactions_and_expiry_are_replicated(g):
     """A transaction's items reach the other region, and so does their deletion by time to live."""
@@ -136,6 +137,7 @@ async def test_transactions_and_expiry_are_replicated(g):
     assert await g.scrubbed() == (0, 0, 0)
 
 
+@pytest.mark.slow
 @globe("eventual", count=2, expects_errors=True)
 async def test_the_scrub_repairs_what_all_replicas_of_a_region_have_wrong(g):
     """An item that was lost, changed or brought back is found and repaired; a write in flight is no mismatch."""

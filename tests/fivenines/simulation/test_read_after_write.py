@@ -38,6 +38,7 @@ async def scan(router, table):
     return answer.items, answer.via.node
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_the_first_read_sees_the_write_through_every_router(s):
     """GetItem, Query and Scan return the newest write from the reader's own zone, whichever router took the write."""
@@ -54,6 +55,7 @@ async def test_the_first_read_sees_the_write_through_every_router(s):
     assert sum(stale) == 0, f"{sum(stale)} of {len(stale)} reads were stale"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("trouble", [PlannedFaultKind.CRASH, PlannedFaultKind.PAUSE, PlannedFaultKind.CUT])
 def test_a_lost_leader_delays_one_read_at_most(trouble):
     """When the leader goes before a follower hears of a commit, only the first read of that key waits, and only briefly."""

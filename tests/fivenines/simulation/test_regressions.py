@@ -17,6 +17,7 @@ async def test_a_group_may_be_dropped_while_it_is_scrubbed(s):
         await node.archive.reference("gone/0", 7)
 
 
+@pytest.mark.slow
 @simulated_test()
 async def test_a_nodes_starting_state_is_made_durable(s):
     """A table that was committed and not fsynced when its process ended does not fall back later: its log goes on from there."""

@@ -17,6 +17,7 @@ def failed(operations):
     return [operation for operation in operations if operation.outcome not in ANSWERED]
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_one_way_loss_to_a_follower_is_not_noticed(s):
     """When nothing from the leader reaches one follower, nobody is elected, and no operation fails (ATC 2022, §5: gray failures)."""
@@ -33,6 +34,7 @@ async def test_one_way_loss_to_a_follower_is_not_noticed(s):
     await s.seconds(1)
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_dead_leader_costs_writes_a_lease(s):
     """After the leader's power-off writes are back within the lease and a second; eventual reads notice nothing."""
@@ -48,6 +50,7 @@ async def test_a_dead_leader_costs_writes_a_lease(s):
     await s.seconds(8)
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_planned_stop_waits_for_no_lease(s):
     """A leader that is stopped as planned hands over first: customers notice a fraction of a second, and no operation fails."""
@@ -64,6 +67,7 @@ async def test_a_planned_stop_waits_for_no_lease(s):
     await s.seconds(3)
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_two_zones_serve_while_one_has_no_power(s):
     """Its replicas catch up when it is back."""
@@ -107,6 +111,7 @@ async def test_torn_tails_lose_no_acknowledged_write(s):
     assert sum(operation.outcome is OperationOutcome.OK for operation in writes) > 100
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_full_disk_of_the_leader_loses_no_write(s):
     """Writes are rejected or served by another node until there is space."""
@@ -119,6 +124,7 @@ async def test_a_full_disk_of_the_leader_loses_no_write(s):
     assert writes[-1].outcome is OperationOutcome.OK
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_paused_leader_serves_nothing_stale(s):
     """A leader that was frozen for longer than its lease does not answer from the past when it goes on."""
@@ -134,6 +140,7 @@ async def test_a_paused_leader_serves_nothing_stale(s):
     await s.seconds(2)
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_minority_does_not_lead(s):
     """A leader that is cut off with its zone stops within its lease; the majority goes on with another."""

@@ -109,6 +109,7 @@ async def test_routes_from_two_splits_ago_still_serve(s):
     assert [read.item for read in await router.transact_read([(stale, key) for key in items])] == [*items.values()]
 
 
+@pytest.mark.slow
 @simulated_test(archived=True)
 async def test_a_restore_is_right_before_during_and_after_a_split(s):
     """Each moment restores to the value of then; a child that is not archived yet loses no older item; the audit finds nothing."""
@@ -130,6 +131,7 @@ async def test_a_restore_is_right_before_during_and_after_a_split(s):
     assert [item["pk"]["S"] for item in (await read_table(behind, TABLE, InlineWorker(), at=None)).items()] == keys
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_copy_starts_again_when_the_parents_log_is_gone(s):
     """An item that was copied and then deleted stays deleted, although no child sees that entry."""
@@ -148,6 +150,7 @@ async def test_a_copy_starts_again_when_the_parents_log_is_gone(s):
     assert await scan(s, await routes(s), strong=True) == [key for key in keys if key != gone]
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_the_next_leader_finishes_a_split(s):
     """The node that has just sealed the parent, and leads the catalogue too, loses its power."""
@@ -247,6 +250,7 @@ async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
     assert {operation.outcome for operation in writes} == {OperationOutcome.OK}
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_strong_index_reads_go_on_while_the_leaders_replica_moves(s):
     """The new replica takes seconds to build the index, and leads only afterwards."""

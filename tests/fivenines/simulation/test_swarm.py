@@ -35,6 +35,7 @@ def test_no_seed_breaks_an_invariant(first):
     assert tally.operations["ok"] > 50 * tally.worlds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "mutation",
     [pytest.param(m, marks=pytest.mark.proof(part="store")) if m != "one_fsync" else m for m in sorted(MUTATIONS)],
@@ -126,6 +127,7 @@ def test_a_seed_is_the_same_history_in_every_process(first, monkeypatch):
     assert (tally.worlds, tally.runs) == (2, 4)
 
 
+@pytest.mark.slow
 def test_the_command_finds_and_replays(capsys):
     """A failure exits with 1 and prints one command; that command finds the same again."""
     assert main(["--seeds", "5", "--processes", "1", "--mutation", "one_fsync"]) == 1

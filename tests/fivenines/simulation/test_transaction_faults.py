@@ -78,6 +78,7 @@ async def failure(work):
     return raised.value.kind
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_an_undecided_transaction_locks_its_items_until_it_is_aborted(s):
     """Every kind of write conflicts; after seconds the items are free, and the late coordinator cannot commit beside the retry."""
@@ -117,6 +118,7 @@ async def test_new_leaders_finish_a_committed_transaction(s):
     assert not t.rows(intents.KIND) | t.rows(records.KIND)
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_strong_reads_wait_and_a_late_prepare_changes_nothing(s):
     """No strong read shows the old item after the commit, and prepares that arrive again afterwards are dropped."""
@@ -133,6 +135,7 @@ async def test_strong_reads_wait_and_a_late_prepare_changes_nothing(s):
     assert await t.balances() == [-5, 5]
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_token_expires_by_elapsed_time(s):
     """A wall clock that is a day ahead does not end a token; afterwards the same request is a new one."""
@@ -164,6 +167,7 @@ async def test_a_read_starts_again_when_an_item_came_and_went(s):
     assert sum(question.unchanged_since is None for _, _, question in t.requests) == 4
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_throttled_partition_cancels_the_transaction(s):
     """Each transaction on two items of 300 KB takes 1,200 of an idle partition's 9,000 write units."""
@@ -178,6 +182,7 @@ async def test_a_throttled_partition_cancels_the_transaction(s):
     assert await t.balances() == [0, 0]
 
 
+@pytest.mark.slow
 @simulated_test(archived=True)
 async def test_a_restore_leaves_out_what_was_only_prepared(s):
     """An intent is no item: the write is in a restore from the moment that its partition applied it."""

@@ -28,6 +28,7 @@ def private_site(tmp_path: Path) -> Iterator[tuple[str, Path]]:
         yield f"https://127.0.0.1:{shop.port}/", file
 
 
+@pytest.mark.slow
 async def test_sessions_and_requests_trust_the_system(private_site, monkeypatch):
     requests = pytest.importorskip("requests")
     url, file = private_site

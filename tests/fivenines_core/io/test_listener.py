@@ -81,6 +81,7 @@ async def test_unfinished_handshakes_are_evicted_for_new_clients() -> None:
         assert await first.read() == b""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "newcomer"), [(b"GET", 200), (b"POST", 503)])
 async def test_a_long_read_is_evicted_and_a_write_is_not(method: bytes, newcomer: int) -> None:
     """Long polls cannot hold all places; a write in progress keeps its place."""
@@ -101,6 +102,7 @@ async def test_listeners_of_one_process_share_its_descriptors(monkeypatch: pytes
     assert 40 - len(dropped) == 12 + 6
 
 
+@pytest.mark.slow
 async def test_a_body_has_a_deadline() -> None:
     """A body that does not arrive is answered with 408."""
     async with serving(request_seconds=0.5) as site:

@@ -26,6 +26,7 @@ def attempt(body: bytes) -> None:
         ingest.check(ingest.read(body), at=1_764_000_000.0)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=300))
 def test_random_bytes_give_wire_errors_only(body: bytes) -> None:

@@ -53,6 +53,7 @@ def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Readi
     assert pieces == whole
 
 
+@pytest.mark.slow
 @given(readings)
 def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
     """Only zeros are dropped between a reading and its row."""

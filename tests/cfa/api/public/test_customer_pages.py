@@ -52,6 +52,7 @@ def story():
     return _Story()
 
 
+@pytest.mark.slow
 def test_nothing_about_another_tenant_changes_a_page(story):
     quiet = _Story()
     for _ in range(6):
@@ -66,6 +67,7 @@ def test_nothing_about_another_tenant_changes_a_page(story):
     assert (story.page("acme").state, story.page("birch").state) == ("operational", "disrupted")
 
 
+@pytest.mark.slow
 def test_a_tenant_that_joins_later_has_its_own_times_and_no_earlier_update(story):
     story.play(60, BIRCH_FAILS)
     story.publish("Birch's shard", "api/birch")
@@ -83,6 +85,7 @@ def test_a_tenant_that_joins_later_has_its_own_times_and_no_earlier_update(story
     assert story.content("acme").open_alerts == {entry.id}
 
 
+@pytest.mark.slow
 def test_failed_checks_disrupt_every_part_and_their_update_is_for_all_present_pages(story):
     story.play(60, failing(1), down("api"))
     story.publish("We are on it")
@@ -94,6 +97,7 @@ def test_failed_checks_disrupt_every_part_and_their_update_is_for_all_present_pa
     assert not story.content("acme").open_alerts
 
 
+@pytest.mark.slow
 def test_an_update_about_parts_goes_only_where_it_is_sent(story):
     story.play(60, BIRCH_FAILS)
     addressees = story.addressees()
@@ -107,6 +111,7 @@ def test_an_update_about_parts_goes_only_where_it_is_sent(story):
     assert (second_of(entry.started_at), entry.outages) == (80, ())
 
 
+@pytest.mark.slow
 def test_with_only_the_main_page_an_update_needs_no_choice_and_is_in_no_tenants_report():
     story = _Story(pages={})
     story.play(60, BIRCH_FAILS)
@@ -116,6 +121,7 @@ def test_with_only_the_main_page_an_update_needs_no_choice_and_is_in_no_tenants_
     assert (is_in_report(update, "api"), is_in_report(update, "api/acme")) == (True, False)
 
 
+@pytest.mark.slow
 def test_a_window_on_one_tenant_covers_only_that_tenant(story):
     story.plan(600, scope={"service": "api", "table": "api/birch"})
     story.play(60, BIRCH_FAILS)
@@ -130,6 +136,7 @@ def test_work_on_a_needed_service_is_announced_only_with_a_public_message(story)
     assert [(each.message, each.services) for each in story.page("acme").maintenance] == [("Upgrade", ("api/acme",))]
 
 
+@pytest.mark.slow
 def test_an_idle_tenant_is_not_operational_while_all_requests_fail(story):
     del story.per_second["acme"]
     story.play(60, failing(1))
@@ -141,6 +148,7 @@ def test_a_part_has_no_figure_before_the_ledger_is_read(story):
     assert [(each.title, each.uptime) for each in services] == [("API (acme)", None), ("API (birch)", None)]
 
 
+@pytest.mark.slow
 def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
     story.play(80, lambda stream: stream.part != "elm")
@@ -161,6 +169,7 @@ def test_a_part_whose_counters_cannot_be_read_has_no_data(story):
     assert story.page("acme").state == "no_data"
 
 
+@pytest.mark.slow
 def test_what_goes_on_after_a_resolve_by_hand_is_listed_as_ongoing(story):
     story.play(65, BIRCH_FAILS)
     story.act("resolve", story.incident_id)
@@ -170,6 +179,7 @@ def test_what_goes_on_after_a_resolve_by_hand_is_listed_as_ongoing(story):
     assert page.services[0].downtime_seconds == pytest.approx(125, abs=6)
 
 
+@pytest.mark.slow
 def test_a_tenant_that_gives_up_has_not_recovered(story):
     story.play(60, BIRCH_FAILS)
     story.per_second["birch"] = 0
@@ -180,6 +190,7 @@ def test_a_tenant_that_gives_up_has_not_recovered(story):
     assert story.page("birch").state == "operational"
 
 
+@pytest.mark.slow
 def test_checks_that_fail_during_a_tenants_outage_do_not_shorten_it(story):
     story.play(47, BIRCH_FAILS)
     story.play(6, BIRCH_FAILS, down("api"))

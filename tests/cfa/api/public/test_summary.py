@@ -42,6 +42,7 @@ def test_an_outage_has_the_same_duration_everywhere(story):
     ]
 
 
+@pytest.mark.slow
 def test_healthy_times_in_a_flapping_incident_are_no_outage(story):
     for _ in range(3):
         story.run(20, down("shop"))
@@ -54,6 +55,7 @@ def test_healthy_times_in_a_flapping_incident_are_no_outage(story):
     assert shop.downtime_seconds == shop.days[-1].downtime_seconds == 60
 
 
+@pytest.mark.slow
 def test_the_outages_of_a_partial_failure_add_up_to_its_downtime(story):
     story.run(120, lambda probe: probe.service == "shop" and probe.second % 2 == 0)
     story.run(120)
@@ -62,6 +64,7 @@ def test_the_outages_of_a_partial_failure_add_up_to_its_downtime(story):
     assert summary.services[0].downtime_seconds == outage.downtime_seconds < outage.duration_seconds
 
 
+@pytest.mark.slow
 def test_a_failing_minority_of_locations_changes_neither_the_state_nor_the_day():
     story = StatusStory({"shop": {}}, locations=("az1", "az2", "az3"))
     story.run(150, lambda probe: probe.location == "az3")
@@ -90,6 +93,7 @@ def test_a_notice_names_only_published_services(story):
     assert [each.text for each in story.summary().notices] == ["private", "all"]
 
 
+@pytest.mark.slow
 def test_services_that_fail_together_show_their_own_times(story):
     story.run(3, down("db"))
     story.run(40, down("db", "shop"))
@@ -101,6 +105,7 @@ def test_services_that_fail_together_show_their_own_times(story):
     assert story.outages() == [("db", 10, 113), ("shop", 13, 53)]
 
 
+@pytest.mark.slow
 def test_maintenance_covers_one_of_two_outages_that_a_service_has_in_one_incident():
     story = StatusStory({"shop": {"needs": "db"}, "db": {}})
     story.run(20, down("db", "shop"))
@@ -142,6 +147,7 @@ def test_days_follow_the_clock_changes():
     assert datetime.fromtimestamp(calendar.midnights[-1], UTC) == datetime(2025, 11, 24, 23, tzinfo=UTC)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_removed", [False, True])
 def test_planned_work_is_never_a_disruption(story, is_removed):
     window = story.plan(120)
@@ -159,6 +165,7 @@ def test_planned_work_is_never_a_disruption(story, is_removed):
     assert (story.outages(), shop.state, shop.days[-3].state) == ([], "operational", "maintenance")
 
 
+@pytest.mark.slow
 def test_the_part_that_outlasts_the_window_is_a_disruption(story):
     story.plan(30)
     story.run(50, down("shop"))
@@ -192,6 +199,7 @@ def test_a_window_added_a_moment_late_leaves_no_disruption():
     assert (len(story.stored), story.outages()) == (1, [])
 
 
+@pytest.mark.slow
 def test_waiting_for_the_next_probe_after_a_window_is_no_disruption():
     story = StatusStory(EVERY_MINUTE)
     story.plan(310)
@@ -217,6 +225,7 @@ def test_a_silence_is_not_maintenance(story):
     assert story.summary().maintenance == ()
 
 
+@pytest.mark.slow
 def test_work_on_a_part_covers_that_part_until_the_failure_spreads():
     checks = [{"name": name, "url": f"http://shop.example/{name}"} for name in ("cart", "home")]
     story = StatusStory({"shop": {"checks": checks}})
@@ -233,6 +242,7 @@ def test_work_on_a_part_covers_that_part_until_the_failure_spreads():
     assert story.outages()[0][1] == start
 
 
+@pytest.mark.slow
 def test_a_repeating_window_announces_its_next_time_and_covers_each(story):
     name = story.plan(120, after=60, repeat="daily", time_zone="UTC", public_message="Nightly backup")
 

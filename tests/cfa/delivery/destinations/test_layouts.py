@@ -130,6 +130,7 @@ def test_long_message_ids_are_sent_unencoded():
     assert re.fullmatch(r"<\w+@[\w.-]+>", last["In-Reply-To"])
 
 
+@pytest.mark.slow
 def test_slack_has_the_headline_once_and_each_link():
     page, *_, context = outage(services=10)
     message, body = compose(page, context), slack_message(page, context)

@@ -29,6 +29,7 @@ async def test_a_session_greets_with_the_address_of_its_connection(tmp_path, mon
         await client.quit()
 
 
+@pytest.mark.slow
 async def test_mail_through_apprise_follows_the_same_rule(tmp_path, monkeypatch):
     monkeypatch.setattr(mail_greeting, "machine_name", lambda: "Mon.Example.org.")
     async with mail_server(mailbox := Mailbox(), tmp_path) as (host, port):

@@ -147,6 +147,7 @@ def smtp(address: tuple[str, int], security: str, folder: Path, **changes: Any) 
     return SmtpConfig(**{**known, "recipients": ("night@example.org",), **changes})
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:Requiring AUTH:UserWarning")
 @pytest.mark.parametrize("security", ["plain", "starttls", "tls"])
 async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: str) -> None:

@@ -89,6 +89,7 @@ CASES: dict[str, tuple[str, dict[str, Any]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_each_kind_of_deployment_gets_the_expected_decision(name: str) -> None:
     decision, world = CASES[name]

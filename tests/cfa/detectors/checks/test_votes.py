@@ -116,6 +116,7 @@ def test_a_location_ticket_needs_a_second_good_result_too():
     assert story.news()[1:] == [("ticket", "recovered", 100)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fails_until", "resolved_at"), [(0, 315), (500, 555)])
 def test_an_address_that_a_reload_removes_ends_with_the_recovery_of_the_rest(fails_until, resolved_at):
     story = Story({"shop": {"every": "1m", "addresses": ["10.0.0.1", "10.0.0.2"]}})
@@ -128,6 +129,7 @@ def test_an_address_that_a_reload_removes_ends_with_the_recovery_of_the_rest(fai
     assert [second for kind, second in story.messages() if kind == "resolve"] == [pytest.approx(resolved_at, abs=5)]
 
 
+@pytest.mark.slow
 def test_an_address_that_hangs_is_not_taken_for_retired_after_a_restart():
     story = Story({"shop": {"every": "2s", "within": "20s"}})
     for second in range(200):

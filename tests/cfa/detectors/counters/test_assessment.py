@@ -10,6 +10,7 @@ from cfa.statistics.count_evidence import BulkSequentialTest
 from cfa.statistics.objective import burn_rate, verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("objectives", [[1e-4], [1e-5, 1e-3, 1e-4]])
 def test_every_row_and_window_matches_the_scalar_objective(objectives: list[float]) -> None:
     """Rows range from idle to a billion requests, and from no failures to all failing."""

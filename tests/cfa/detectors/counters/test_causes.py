@@ -74,6 +74,7 @@ TOO_LATE = ((16, OUTAGE), (17, closed(OUTAGE, BEGIN + 80.0)))
 """The table was paged before the other alarm engine had come so far."""
 
 
+@pytest.mark.slow
 async def test_a_fault_that_has_already_paged_does_not_page_again(tmp_path: Path) -> None:
     """The table's incident is in the record, muted by the one that explains it, and ends as any other."""
     found = await run_script(tmp_path, *IN_TIME)
@@ -83,6 +84,7 @@ async def test_a_fault_that_has_already_paged_does_not_page_again(tmp_path: Path
     assert ("muted", "explained", None) in lines(incident)
 
 
+@pytest.mark.slow
 async def test_a_table_that_keeps_failing_after_its_cause_ends_pages(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -116,6 +118,7 @@ async def test_a_table_that_gets_worse_pages_however_long_it_was_explained(
     assert webhook_messages(outcome(tmp_path, await run_pipeline(tmp_path, canaries))) == notified
 
 
+@pytest.mark.slow
 async def test_a_cause_that_appears_after_the_page_changes_nothing(tmp_path: Path) -> None:
     """Whoever was paged gets one resolution."""
     found = await run_script(tmp_path, *TOO_LATE)
@@ -123,6 +126,7 @@ async def test_a_cause_that_appears_after_the_page_changes_nothing(tmp_path: Pat
     assert found["incidents"][0]["muted_by"] == ()
 
 
+@pytest.mark.slow
 async def test_a_fault_counted_by_customers_and_servers_is_one_page(tmp_path: Path) -> None:
     """Two incidents are recorded, of which one explains the other."""
     found = outcome(tmp_path, await run_pipeline(tmp_path, Collector(*story("customer", "server"))))

@@ -59,6 +59,7 @@ def test_counted_alternatives_are_fair_from_every_state(allowed: float) -> None:
         assert c * u * h + (1 - c) * v <= h * (1 + 1e-12)
 
 
+@pytest.mark.slow
 def test_the_mean_of_the_evidence_is_at_most_the_number_of_updates() -> None:
     """Rows whose failures come in bursts as clustered as is allowed: E[M] ≤ t, which is what bounds false pages."""
     rng, rows, p0, c = np.random.default_rng(3), 2_000, 1e-2, CLUSTERING

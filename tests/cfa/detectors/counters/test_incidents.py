@@ -75,6 +75,7 @@ def test_a_healthy_region_opens_no_incident() -> None:
     assert region.run(3600) == []
 
 
+@pytest.mark.slow
 def test_a_failing_table_pages_by_name_and_resolves() -> None:
     """It pages within three ticks, as seen by customers, and resolves a minute after the failures end."""
     region = Region(300)
@@ -124,6 +125,7 @@ def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
     assert region.notified(region.run(90)) == ["resolve"]
 
 
+@pytest.mark.slow
 def test_more_failing_tables_than_one_tick_can_evaluate_are_still_one_page(monkeypatch: pytest.MonkeyPatch) -> None:
     """It comes at the same tick, counts them all, and has one resolution."""
     monkeypatch.setattr("cfa.detectors.counters.block.MAX_UPDATES_PER_TICK", 300)
@@ -138,6 +140,7 @@ def test_more_failing_tables_than_one_tick_can_evaluate_are_still_one_page(monke
     assert region.notified(region.run(120)) == ["resolve"]
 
 
+@pytest.mark.slow
 def test_failing_tables_of_one_group_are_an_incident_of_that_group() -> None:
     region = Region(5000, group=r"^(team\d+)-")
     region.run(300)
@@ -146,6 +149,7 @@ def test_failing_tables_of_one_group_are_an_incident_of_that_group() -> None:
     assert [event.incident.scope for event in pages] == [{"group": "team3"}]
 
 
+@pytest.mark.slow
 def test_a_failure_that_spreads_stays_one_incident() -> None:
     """First one table, then two, then a fifth of all: the first incident grows, the other is folded into it, and nobody is paged a third time."""
     region = Region(2000)
@@ -164,6 +168,7 @@ def test_a_failure_that_spreads_stays_one_incident() -> None:
     assert folded.folded_into == region.open[0].id
 
 
+@pytest.mark.slow
 def test_a_slow_burn_is_a_ticket() -> None:
     """One percent of a busy table's requests fails for 90 s, which is significant but not yet worth a page."""
     region = Region(300, rate=2000)
@@ -174,6 +179,7 @@ def test_a_slow_burn_is_a_ticket() -> None:
     assert {event.incident.severity for event in events} == {"ticket"}
 
 
+@pytest.mark.slow
 def test_a_restored_state_gives_the_same_events() -> None:
     region = Region(2000)
     region.run(300)

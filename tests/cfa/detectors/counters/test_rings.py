@@ -85,6 +85,7 @@ def test_late_counts_of_one_slot_are_merged() -> None:
 COUNTS = st.lists(st.sampled_from([0, 0, 0, 1, 7, 255, 256, 65_535, 65_536, 2**32, 2**40]), min_size=1, max_size=60)
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(COUNTS, COUNTS)
 def test_packing_counts_is_lossless(one: list[int], other: list[int]) -> None:

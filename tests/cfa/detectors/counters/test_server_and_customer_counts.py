@@ -97,6 +97,7 @@ def test_many_failing_routes_are_an_incident_of_their_service() -> None:
     assert [page.incident.scope for page in pages] == [{"service": "shop"}]
 
 
+@pytest.mark.slow
 def test_an_incident_survives_a_snapshot_and_a_clock_that_is_set_back() -> None:
     """It has one page and one resolution."""
     first = Evaluator(CfaConfig())
@@ -121,6 +122,7 @@ def test_an_incident_survives_a_snapshot_and_a_clock_that_is_set_back() -> None:
     assert START + 200 <= events[-1].at + 3600 <= START + 260
 
 
+@pytest.mark.slow
 def test_an_old_outage_does_not_add_to_a_new_failover() -> None:
     """A quiet table fails briefly twice, six minutes apart, and nothing is sent."""
     share: Share = lambda _, second: 0.4 * (second in range(100, 110) or second in range(470, 490))  # noqa: E731

@@ -13,6 +13,7 @@ ROUTE = Series(vantage=Vantage.SERVER, host="shop/p", zone="", operation=Operati
 BEGIN, END = 120, 600
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interval", [15, 60, 120])
 def test_one_failing_pod_of_three_pages_once_until_it_recovers(interval: int) -> None:
     evaluator, on_call, notified = Evaluator(CfaConfig()), OnCall(), []

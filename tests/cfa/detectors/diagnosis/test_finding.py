@@ -214,6 +214,7 @@ def test_few_failures_are_a_ticket() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_a_snapshot_keeps_customer_evidence_and_silence() -> None:
     """An evaluator restored halfway continues like an uninterrupted one."""
     evaluator = Evaluator(CfaConfig())

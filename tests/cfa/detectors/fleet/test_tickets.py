@@ -38,6 +38,7 @@ PROBLEMS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "opened", "closed"), PROBLEMS)
 def test_a_problem_is_one_ticket_after_a_minute_also_across_restarts(fault, opened, closed):
     story = started()
@@ -58,6 +59,7 @@ def test_a_problem_is_one_ticket_after_a_minute_also_across_restarts(fault, open
     assert story.status("az2").state == "ok"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", [fault for fault, _, _ in PROBLEMS])
 def test_missing_reports_close_no_ticket_and_removal_is_no_recovery(fault):
     story = started()
@@ -72,6 +74,7 @@ def test_missing_reports_close_no_ticket_and_removal_is_no_recovery(fault):
     assert not any(message.is_all_clear for message in story.composed())
 
 
+@pytest.mark.slow
 def test_a_new_location_gets_ten_minutes():
     story = started()
     story.reload(locations=("az1", "az2", "az3", "far"))

@@ -20,6 +20,7 @@ def pages(story):
     return [title for title in story.titles() if title.startswith("PAGE")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every", [5, 60])
 def test_an_outage_that_nobody_probes_does_not_absorb_the_page_of_another(every):
     story = shop_down_from_az2(every)
@@ -31,6 +32,7 @@ def test_an_outage_that_nobody_probes_does_not_absorb_the_page_of_another(every)
     assert story.sent[-1].incident.related == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every", [5, 60])
 def test_an_outage_that_is_still_probed_is_mentioned_by_a_later_one_at_its_address(every):
     story = shop_down_from_az2(every)

@@ -23,6 +23,7 @@ def between(since, until, *locations):
     return lambda p: p.service == "shop" and since <= p.second < until and p.location in (locations or (p.location,))
 
 
+@pytest.mark.slow
 @TIMINGS
 def test_a_service_that_is_down_pages_once_and_counts_only_its_own_locations(every):
     story = started(every, only={"shop": ("az1", "az3")})
@@ -74,6 +75,7 @@ def test_the_ticket_of_a_location_ends_unconfirmed_when_the_check_is_taken_from_
     assert story.titles()[1:] == ["RESOLVED shop from az2: no longer monitored"]
 
 
+@pytest.mark.slow
 @TIMINGS
 def test_hosts_of_one_location_have_one_vote_and_do_not_flap(every):
     story = started(every, locations=("az1",))
@@ -90,6 +92,7 @@ def test_hosts_of_one_location_have_one_vote_and_do_not_flap(every):
     assert sorted(story.kinds()[2:]) == ["resolve", "ticket"]
 
 
+@pytest.mark.slow
 def test_two_failing_hosts_do_not_outvote_two_locations():
     story = started(5)
     story.hosts |= {name: Host(name, "az1") for name in ("second", "third")}
@@ -123,6 +126,7 @@ def return_one_by_one(story, rule, *, at_once=(), batch=7, pause=10):
     story.sent = [sent for sent in story.sent if sent.incident.reason != "no_canary_heard"]
 
 
+@pytest.mark.slow
 @TIMINGS
 @pytest.mark.parametrize("at_once", [(), ("az1",)], ids=["all spool", "az1 was down with the centre"])
 @pytest.mark.parametrize("seen_from", [(), ("az2", "az3")], ids=["seen by all", "seen by most"])
@@ -137,6 +141,7 @@ def test_an_outage_while_the_centre_is_away_is_on_record(every, at_once, seen_fr
     assert set(incident.affected[0].locations) == set(seen_from or story.hosts) - set(at_once)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("within", "since"), [("4s", 344), ("30s", 320)])
 def test_an_outage_just_before_the_centre_returns_is_on_record(within, since):
     story = started(2, {"within": within})
@@ -157,6 +162,7 @@ def test_a_short_outage_during_a_short_absence_is_on_record(timeout):
     assert [sent.incident.closed_reason for sent in story.sent if sent.incident.services] == ["learned_late"]
 
 
+@pytest.mark.slow
 def test_two_outages_while_the_centre_is_away_are_two_records():
     story = started(5)
     return_one_by_one(story, lambda probe: between(100, 140)(probe) or between(200, 260)(probe))
@@ -183,6 +189,7 @@ def test_the_first_spool_alone_is_no_outage(every):
     assert story.sent == []
 
 
+@pytest.mark.slow
 @TIMINGS
 def test_an_outage_that_outlasts_the_centres_absence_is_one_page_with_its_true_start(every):
     story = started(every)

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.detectors.fleet.story import FleetStory
@@ -40,6 +42,7 @@ def reject(story, reason, age=0):
     story._plan(story.evaluator.step(entry))
 
 
+@pytest.mark.slow
 def test_only_the_location_that_warned_can_show_the_renewal():
     story = warned_of_certificate()
     story.reload()

@@ -41,6 +41,7 @@ def test_a_ping_after_a_missed_time_is_the_late_one_and_the_next_time_is_still_d
     assert (story.kinds(), story.job().next_due_at) == (["trigger", "resolve"], story.now + 20)
 
 
+@pytest.mark.slow
 def test_a_job_that_is_always_early_pages_once_for_a_missed_night():
     story = cron_story("0 2 * * *", "1h", [10 * HOUR - 20 + night * DAY for night in (0, 2, 3)], until=4 * DAY)
     assert story.kinds() == ["trigger", "resolve"]

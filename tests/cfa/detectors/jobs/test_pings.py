@@ -129,6 +129,7 @@ async def site(tmp_path):
             yield site
 
 
+@pytest.mark.slow
 async def test_every_url_and_method_works_without_a_login(site):
     steps = [("", "healthy"), ("/start", "running"), ("/log", "running"), ("/0", "healthy"), ("/fail", "failing")]
     steps += [("/", "healthy"), ("/255", "failing")]
@@ -153,6 +154,7 @@ async def test_bad_requests_change_nothing_and_never_repeat_the_token(site, capl
     assert TOKEN[:-1] not in caplog.text
 
 
+@pytest.mark.slow
 async def test_a_failure_quotes_the_end_of_its_output_everywhere_as_text_and_without_the_token(site):
     output = b"\x00\xff" * 400_000 + f"\n+ curl /ping/{TOKEN}\n\x1b[31m<b>disk full</b>\n".encode()
     async with site.engine() as engine:
@@ -175,6 +177,7 @@ async def test_a_failure_quotes_the_end_of_its_output_everywhere_as_text_and_wit
     assert all("1 incident" in text and "observed" not in text for text in render_mail_body(report, ""))
 
 
+@pytest.mark.slow
 async def test_an_endless_body_is_cut_off_and_the_ping_counts(site, monkeypatch):
     monkeypatch.setattr(console_pings, "BODY_SECONDS", 0.05)
 
@@ -189,6 +192,7 @@ async def test_an_endless_body_is_cut_off_and_the_ping_counts(site, monkeypatch)
         await eventually(lambda: site.job().state == "failing")
 
 
+@pytest.mark.slow
 async def test_a_job_is_shown_with_its_pings_instead_of_an_availability(site):
     async with site.engine():
         assert "Waiting for the first ping" in await site.get("/")
@@ -211,6 +215,7 @@ async def test_a_job_is_shown_with_its_pings_instead_of_an_availability(site):
     assert "Page if missing: 25 Nov 17:00:00 UTC" in text
 
 
+@pytest.mark.slow
 async def test_a_confirmed_ping_survives_kill_9_and_nobody_is_paged_twice(site):
     async with site.engine():
         await site.ping()
@@ -314,6 +319,7 @@ async def test_any_exit_status_is_a_failure_that_keeps_its_number(site):
             assert (incident.job.exit_status, incident.job.since) == (status if status < 2**63 else None, site.now)
 
 
+@pytest.mark.slow
 async def test_the_last_line_of_a_long_log_is_quoted(site):
     async with site.engine() as engine:
         await site.ping("/1", "POST", data=io.BytesIO(b"copied a row\n" * 1_200_000 + b"disk full\n"))
@@ -333,6 +339,7 @@ async def test_overlapping_runs_survive_kill_9(site):
         assert (site.job().last_run_seconds, site.job().started_at) == (60, START)
 
 
+@pytest.mark.slow
 async def test_many_pings_in_the_same_second_are_all_stored(site):
     async with site.engine() as engine:
         assert set(await asyncio.gather(*(site.ping() for _ in range(150)))) == {(200, "OK")}

@@ -41,6 +41,7 @@ def test_a_return_that_lasts_pages_and_its_duration_leaves_out_the_wait_for_reco
     assert reported.failing_seconds == 480
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("next_run", ["success", "fail"])
 def test_a_job_that_follows_a_service_pages_only_if_its_next_run_fails_too(next_run):
     """Its own team, which had no page for the service, is paged at once."""

@@ -78,6 +78,7 @@ def test_the_success_of_a_hung_run_resolves_at_once(run_id, end_id):
     assert (story.kinds(), story.job().state, story.job().last_run_seconds) == (["trigger", "resolve"], "healthy", 3605)
 
 
+@pytest.mark.slow
 def test_other_runs_resolve_a_hang_after_ten_minutes_and_only_once():
     story = with_hung_run()
     for number in range(60):

@@ -18,6 +18,7 @@ def last_text(story):
     return compose(story.sent[-1], MessageContext("", story.config.cfa.inventory)).text
 
 
+@pytest.mark.slow
 @BOTH
 def test_three_weeks_of_runs_page_nobody_and_one_missed_run_does(heartbeat):
     story = after_first_run(heartbeat)
@@ -37,6 +38,7 @@ def test_three_weeks_of_runs_page_nobody_and_one_missed_run_does(heartbeat):
     assert (story.kinds(), story.job().state) == (["trigger", "resolve"], "healthy")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("heartbeat", "hour"), [(DAILY, 25), (NIGHTLY, 11)])
 def test_a_job_that_never_pings_is_not_healthy_and_pages_after_its_first_run_was_due(heartbeat, hour):
     story = JobStory({"backup": {"heartbeat": heartbeat}})
@@ -48,6 +50,7 @@ def test_a_job_that_never_pings_is_not_healthy_and_pages_after_its_first_run_was
     assert "has never pinged" in story.sent[0].title
 
 
+@pytest.mark.slow
 def test_a_failure_pages_at_once_and_further_ones_update_the_reminder():
     story = after_first_run(remind="1h")
     story.ping("log", output="disk full")
@@ -126,6 +129,7 @@ def test_one_reload_after_another_postpones_a_deadline_once():
     assert story.messages("log") == [("trigger", 35 * HOUR + 7)]
 
 
+@pytest.mark.slow
 @BOTH
 @pytest.mark.parametrize("off", [16, 600, 5 * HOUR, 6 * DAY + 5 * HOUR])
 def test_a_ping_that_was_lost_pages_nobody_but_a_dead_job_still_does(heartbeat, off):
@@ -163,6 +167,7 @@ def test_two_lost_pings_in_a_row_page_nobody(heartbeat):
     assert story.sent == []
 
 
+@pytest.mark.slow
 @BOTH
 def test_restarts_every_twenty_minutes_delay_the_page_by_two_runs(heartbeat):
     story = after_first_run(heartbeat)
@@ -173,6 +178,7 @@ def test_restarts_every_twenty_minutes_delay_the_page_by_two_runs(heartbeat):
     assert story.pages() == [pytest.approx(10 + 3 * 24 + 2, abs=1.1)]
 
 
+@pytest.mark.slow
 @BOTH
 def test_a_restart_that_covers_every_deadline_does_not_hide_a_dead_job(heartbeat):
     story = after_first_run(heartbeat | {"grace": "1m"})

@@ -79,6 +79,7 @@ def test_extra_probes_do_not_make_false_resolutions_more_frequent() -> None:
         assert 5 * (1 - share) ** successes_needed(share, rate_multiplier=5.0) <= slow
 
 
+@pytest.mark.slow
 def test_one_percent_in_a_single_cell_resolves_later_without_extra_probes() -> None:
     """At three attempts a second, a continuing fault of 1 % shows no failure in one minute out of six."""
     rng = random.Random(1)

@@ -33,6 +33,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [1.0, 0.3])
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_single_fault_is_named_exactly(name: str, share: float) -> None:
@@ -127,6 +128,7 @@ def without_quorum(path: AttemptPath, partition: str = "p5") -> bool:
     return path.partition == partition and path.operation != "eventual_read"
 
 
+@pytest.mark.slow
 def test_a_node_that_serves_other_partitions_well_is_not_blamed_for_one() -> None:
     """All failures came from the leader and other replicas responded, yet the partition is at fault."""
     for seed in range(20):
@@ -134,6 +136,7 @@ def test_a_node_that_serves_other_partitions_well_is_not_blamed_for_one() -> Non
         assert [scope_of(cube.nodes[e.node]) for e in found] == [{"table": "canary", "partition": "p5"}]
 
 
+@pytest.mark.slow
 def test_batches_that_include_a_failing_partition_are_explained_by_it() -> None:
     for seed in range(8):
         seen = [(p, without_quorum(p)) for p in attempts(1_500, seed)]

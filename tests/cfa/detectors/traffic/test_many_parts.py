@@ -83,6 +83,7 @@ def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
     assert counters.dropped_requests == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [1.0, 0.3, 0.05])
 def test_an_outage_of_all_is_one_page_and_stray_failures_do_not_bring_it_back(story, share):
     story.serve(120, share)
@@ -95,6 +96,7 @@ def test_an_outage_of_all_is_one_page_and_stray_failures_do_not_bring_it_back(st
     assert story.downtime() == pytest.approx(125 * share, rel=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("afterwards", [1.0, 0.3])
 def test_there_is_no_all_clear_while_a_tenant_that_had_no_room_still_fails(story, afterwards):
     story.serve(60, 1.0, last=0.7)
@@ -106,6 +108,7 @@ def test_there_is_no_all_clear_while_a_tenant_that_had_no_room_still_fails(story
     assert "t99" in story.servers.failures
 
 
+@pytest.mark.slow
 def test_a_tenant_that_goes_down_during_an_acknowledged_general_failure_pages(story):
     story.serve(300, 0.05, last=0.0)
     assert len(story.servers.failures) >= new_failures.MAX_FAILURES
@@ -114,6 +117,7 @@ def test_a_tenant_that_goes_down_during_an_acknowledged_general_failure_pages(st
     assert len(story.pages()) == 2
 
 
+@pytest.mark.slow
 def test_a_service_says_that_parts_overflow_until_the_limit_is_raised(story):
     def overflowing():
         return story.evaluator.traffic.overflowing_sources("api", START + story.second)
@@ -127,6 +131,7 @@ def test_a_service_says_that_parts_overflow_until_the_limit_is_raised(story):
     assert overflowing() == []
 
 
+@pytest.mark.slow
 def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
     story.serve(120, 1.0, last=0.8)
     assert "t99" not in story.servers.failures
@@ -137,6 +142,7 @@ def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
     assert charged == [pytest.approx(0.8 * 120 + 60, rel=0.07)] * 2
 
 
+@pytest.mark.slow
 def test_a_tenant_that_gave_up_while_it_had_no_room_does_not_page_with_its_next_failure(story):
     story.serve(60, 1.0, last=0.7)
     gone = story.tenants.pop()
@@ -155,6 +161,7 @@ def test_a_page_about_other_does_not_call_it_a_tenant_and_names_the_limit(story)
     assert "parts_max" in text
 
 
+@pytest.mark.slow
 def test_a_page_for_several_services_names_the_worst_tenants_of_each():
     story = TrafficStory({"api": ALL_THREE | {"needs": "billing"}, "billing": ALL_THREE})
     story.play(30)
@@ -162,6 +169,7 @@ def test_a_page_for_several_services_names_the_worst_tenants_of_each():
     assert "(birch 100 %, elm 100 %)" in story.text(story.sent[-1])
 
 
+@pytest.mark.slow
 def test_a_restart_keeps_the_counts_of_tenants_that_came_one_after_another():
     story = ManyTenants(400)
     story.serve(10)
@@ -177,6 +185,7 @@ def test_a_restart_keeps_the_counts_of_tenants_that_came_one_after_another():
     assert requests() == before
 
 
+@pytest.mark.slow
 def test_a_restart_during_an_outage_of_all_sends_no_second_page(story):
     story.serve(60, 1.0)
     story.restart()
@@ -185,6 +194,7 @@ def test_a_restart_during_an_outage_of_all_sends_no_second_page(story):
     assert story.pages_and_all_clears() == ["trigger", "resolve"]
 
 
+@pytest.mark.slow
 def test_there_is_no_all_clear_when_the_tenants_that_took_all_the_room_recover():
     story = ManyTenants(1000)
     one_shard = [1.0] * 600 + [0.0] * 400

@@ -1,9 +1,12 @@
 """A fault in the uptime record costs no page."""
 
+import pytest
+
 from cfa.detectors.traffic.service import ServiceTraffic
 from tests.cfa.detectors.traffic.story import TrafficStory, failing
 
 
+@pytest.mark.slow
 def test_failing_requests_page_before_and_after_a_resolve_by_hand(monkeypatch):
     def fail(*_):
         raise RuntimeError("the record is broken")

@@ -32,10 +32,12 @@ def failing_parts_after(seed: int, share: float, elm_afterwards: float) -> set[s
     return set(source.failures)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.02, 0.05, 0.1])
 def test_all_parts_recover_with_the_whole(share):
     assert [seed for seed in range(15) if failing_parts_after(seed, share, elm_afterwards=0.0)] == []
 
 
+@pytest.mark.slow
 def test_a_small_tenant_that_goes_on_failing_does_not():
     assert all("elm" in failing_parts_after(seed, 0.5, elm_afterwards=0.5) for seed in range(15))

@@ -22,6 +22,7 @@ def report_of(*incidents: Incident, days: tuple[int, ...] = (1,), terms: ReportT
     return build_report(terms, WEEK, counts, (), [ReportedIncident.of(one) for one in incidents], now=at(7, 8))
 
 
+@pytest.mark.slow
 def test_the_budget_is_that_of_a_full_30_days() -> None:
     report = report_of()
     (page,) = build_headlines(report)

@@ -39,6 +39,7 @@ def latency_figures(report: Report) -> dict[tuple[str, str], tuple[int, int, str
     return {(one.scope, one.source): (one.n, one.slow, one.verdict) for one in report.latency}
 
 
+@pytest.mark.slow
 async def test_slow_responses_count_against_their_own_objective(world: World) -> None:
     """A slow response is not a failure, and a failure is not slow. The limit does not change availability."""
     await world.ingest([answers(900, 100, failed=1000)])
@@ -49,6 +50,7 @@ async def test_slow_responses_count_against_their_own_objective(world: World) ->
     assert report.figures == (await report_of(world)).figures
 
 
+@pytest.mark.slow
 async def test_latency_is_reported_separately_for_each_source(world: World) -> None:
     """A service includes everything counted under its name, except confirmation probes."""
     customer = {
@@ -75,6 +77,7 @@ async def test_latency_is_reported_separately_for_each_source(world: World) -> N
     }
 
 
+@pytest.mark.slow
 async def test_unmeasured_latency_is_never_shown_as_100_percent(world: World, tmp_path: Path) -> None:
     await world.ingest([answers(0, 0, failed=9)])
     report = await report_of(world, objectives=SLOW)
@@ -90,6 +93,7 @@ async def test_unmeasured_latency_is_never_shown_as_100_percent(world: World, tm
     assert (same["limit_ms"], same["ratio"]) == (500, None)
 
 
+@pytest.mark.slow
 async def test_the_page_shows_the_share_and_the_objective(world: World) -> None:
     """It says nothing about latency where no limit is set."""
     await world.ingest([answers(985, 15)])

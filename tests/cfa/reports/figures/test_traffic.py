@@ -1,6 +1,7 @@
 """A report charges failed real requests, says who saw an outage, and takes no tenant for a service."""
 
 import msgspec
+import pytest
 
 from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.generating.public import public_report
@@ -34,6 +35,7 @@ def test_a_tenant_gets_no_verdict_and_is_not_published():
     assert b"birch" not in msgspec.json.encode(public_report(report))
 
 
+@pytest.mark.slow
 def test_the_sources_stand_side_by_side_except_for_customers():
     rows = [counts(interval, 1000, 0) for interval in range(24) for counts in (servers, clients)]
     report = report_of(rows, [outage("servers", 600, 636), outage("clients", 600, 672)])

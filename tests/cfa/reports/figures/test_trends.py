@@ -184,6 +184,7 @@ def grouped():
     return story
 
 
+@pytest.mark.slow
 def test_a_short_outage_in_a_page_that_was_needed_is_not_useless(grouped) -> None:
     outages = OutageTrends(incidents_of(grouped), START, START + 300)
     advice = outages.advise(grouped.config.cfa.inventory.services["shop"])

@@ -326,6 +326,7 @@ def test_an_unknown_format_is_rejected_with_the_valid_ones(tmp_path: Path) -> No
         write_report(rich_report(), ("docx",), tmp_path / "out")
 
 
+@pytest.mark.slow
 async def test_several_ledgers_give_the_same_report_as_one() -> None:
     """The rows may be split among collectors in any way and order."""
     rng = random.Random(7)
@@ -361,6 +362,7 @@ async def test_several_ledgers_give_the_same_report_as_one() -> None:
     assert counted == {(f.scope_kind, f.scope, f.view): (f.n, f.bad) for f in whole.figures}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("vantage", [Vantage.SERVER, Vantage.CUSTOMER])
 def test_the_worst_table_is_shown_whichever_vantage_counts_it(vantage: Vantage) -> None:
     tables = [f"table-{number:03}" for number in range(300)]

@@ -38,6 +38,7 @@ def check(service: str, day: int, counts: dict[Outcome, int], intervals: int = 2
     return [Reading(series=series, at=first + 300 * number, counts=counts) for number in range(intervals)]
 
 
+@pytest.mark.slow
 async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world: World) -> None:
     """In the report of that day, on the page and in the first line of the CSV file."""
     await world.ingest(check("shop", 2, DOWN))
@@ -90,6 +91,7 @@ async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(
     assert {one.credit_percent for one in plain.figures} == {None}
 
 
+@pytest.mark.slow
 async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world: World) -> None:
     counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
     await world.ingest([*check("shop", 0, DOWN, 3), Reading(series=counters, at=WEEK.start, counts=UP)])
@@ -100,6 +102,7 @@ async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world
     assert selected == replace(alone, services=("shop",))
 
 
+@pytest.mark.slow
 async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Path) -> None:
     """A check's counts also appear under a table and an endpoint, marked as a service's. The SLA's view comes last."""
     await world.ingest(check("shop", 0, DOWN))

@@ -455,6 +455,7 @@ def test_only_the_number_of_operators_limits_the_depth_of_a_condition():
         holds("NOT (" * 300 + "n = :nine" + ")" * 300)
 
 
+@pytest.mark.slow
 @given(
     st.recursive(
         st.sampled_from(["True", "False"]),

@@ -51,6 +51,7 @@ def test_the_test_page_links_to_the_configured_console(tmp_path: Path) -> None:
     assert pages[0]["commonAnnotations"]["description"].endswith(f"Console: http://127.0.0.1:{port}/")
 
 
+@pytest.mark.slow
 def test_each_failure_has_a_line_with_reason_and_remedy_and_the_status_is_1(tmp_path: Path) -> None:
     """A check that is refused, one that answers 500, a Python function that is not there, and a webhook that is down."""
     nobody = f"http://127.0.0.1:{free_port()}/"
@@ -137,6 +138,7 @@ def test_a_remedy_names_the_key_of_the_file(tmp_path, text, key):
     assert json.loads(done.stdout)["checks"][0]["remedy"].endswith(f"or correct {key}.")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["config", "check"], ["config", "check", "--ask"]])
 def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatch, command):
     monkeypatch.chdir(tmp_path)
@@ -147,6 +149,7 @@ def test_a_check_that_cannot_run_is_a_configuration_problem(tmp_path, monkeypatc
     assert "FAILS" not in done.stdout
 
 
+@pytest.mark.slow
 def test_at_a_start_a_check_that_cannot_run_is_only_a_warning(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("fivenines.yaml").write_text("services:\n  shop:\n    - {kind: python, probe: nowhere}\n")

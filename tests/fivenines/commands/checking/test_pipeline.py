@@ -38,6 +38,7 @@ def reported():
     return {case.get("classname"): [child.tag for child in case] for case in ET.parse("out.xml").iter("testcase")}
 
 
+@pytest.mark.slow
 def test_only_the_chosen_services_secrets_are_needed_and_nothing_is_stored():
     with site() as shop:
         other = {"url": "${OTHER_URL}", "token_file": "missing", "every": "${EVERY}"}
@@ -66,6 +67,7 @@ def test_a_failure_notifies_nobody_and_shows_no_secret(flags, monkeypatch):
     assert not flags or json.loads(done.stdout)["ok"] is False
 
 
+@pytest.mark.slow
 def test_a_check_that_cannot_be_run_is_a_setup_error():
     with site() as shop:
         far = {"url": shop.url(), "from": "paris"}

@@ -46,6 +46,7 @@ async def run(*words):
     return done
 
 
+@pytest.mark.slow
 async def test_a_new_address_is_not_ok_until_the_reload():
     async with running():
         edit("first-secret", "second-secret")

@@ -1,5 +1,7 @@
 """An incident that was reopened, on the console and in the terminal."""
 
+import pytest
+
 from fivenines.commands.display.views import incident_table, incident_text
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
@@ -8,6 +10,7 @@ from tests.dashboards.console.page_support import pages
 from tests.dashboards.engine_answers import answers_of
 
 
+@pytest.mark.slow
 async def test_a_service_that_fails_again_is_shown_everywhere() -> None:
     story = Story({"shop": {"page_after": "3s"}})
     for _ in range(2):

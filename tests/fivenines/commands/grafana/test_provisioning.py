@@ -57,6 +57,7 @@ def test_the_demo_has_every_server_and_a_missing_token_is_named():
     assert not Path(".fivenines").exists()
 
 
+@pytest.mark.slow
 def test_an_edited_file_is_kept_and_named():
     build()
     (FOLDER / "datasources.yaml").write_text("mine")

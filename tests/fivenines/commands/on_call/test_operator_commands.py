@@ -74,6 +74,7 @@ def run(config: Path, *words: str) -> tuple[int, str]:
     return found.exit_code, found.output
 
 
+@pytest.mark.slow
 def test_a_silence_is_added_listed_and_expired(config: Path) -> None:
     """Expiring it twice is rejected with the reason."""
     status, made = run(
@@ -117,6 +118,7 @@ def test_maintenance_is_listed_separately_from_silences(config: Path) -> None:
     assert run(config, "maintenance", "expire", name, "--by", "ann")[0] == 0
 
 
+@pytest.mark.slow
 def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     """With ``--exclude`` the window is an exclusion, too, and one that ends early is shortened."""
     window = ("--for", "2h", "--by", "ann", "--exclude")

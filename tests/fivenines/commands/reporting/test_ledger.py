@@ -97,6 +97,7 @@ def test_availability_says_that_it_needs_a_collector(fivenines: Callable[..., tu
     assert (status, "fivenines collector run" in text) == (2, True)
 
 
+@pytest.mark.slow
 def test_an_unknown_name_is_not_reported_as_healthy(
     fivenines: Callable[..., tuple[int, str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -112,6 +113,7 @@ def test_an_unknown_name_is_not_reported_as_healthy(
     assert fivenines("availability", "--table", "ordesr", "--json")[0] == 1
 
 
+@pytest.mark.slow
 def test_a_report_comes_straight_from_a_history(fivenines: Callable[..., tuple[int, str]], tmp_path: Path) -> None:
     """Without any process running, and the same as the ledger's own sums."""
     root = str(tmp_path / "collector" / "history")
@@ -139,6 +141,7 @@ def test_a_report_comes_straight_from_a_history(fivenines: Callable[..., tuple[i
     assert CliRunner().invoke(app, [*arguments[:2], "soon", *arguments[3:]]).exit_code == 2
 
 
+@pytest.mark.slow
 def test_without_a_week_the_report_is_of_the_last_complete_one(
     fivenines: Callable[..., tuple[int, str]], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

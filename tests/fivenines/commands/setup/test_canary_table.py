@@ -59,6 +59,7 @@ def test_it_creates_the_table_once_and_prints_the_policy_for_it(tmp_path: Path, 
     assert first["policy"]["Statement"][0]["Resource"] == found["TableArn"]
 
 
+@pytest.mark.slow
 def test_config_check_verifies_that_the_table_exists(tmp_path: Path, port: int, table: str) -> None:
     run(tmp_path, port, "--print-policy", table=table)
     check = ["config", "check", "--ask", "--config", str(tmp_path / "fivenines.yaml")]
@@ -72,6 +73,7 @@ def test_config_check_verifies_that_the_table_exists(tmp_path: Path, port: int, 
     assert (found.exit_code, found.stdout.splitlines()[1]) == (0, f"ok  db  table carts/{table}  active")
 
 
+@pytest.mark.slow
 def test_a_table_with_other_keys_is_not_taken(tmp_path: Path, port: int, table: str) -> None:
     """It belongs to somebody else."""
     client(port).create_table(

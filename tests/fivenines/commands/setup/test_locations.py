@@ -51,6 +51,7 @@ def location_of(token):
     return load(None).gateway_folder.read_registry().location_of(JoinToken.parse(token).secret)
 
 
+@pytest.mark.slow
 def test_add_replace_and_remove_before_the_first_start(file):
     append(file, "  blog: {url: 'http://blog.example/', from: az1}\ngateway: {url: 'mon.example:443'}\n")
     added = run("locations", "add", "az1")
@@ -76,6 +77,7 @@ def test_names_that_are_taken_or_unusable():
     assert load(None).joined_locations == ()
 
 
+@pytest.mark.slow
 def test_a_token_file_is_written_once_and_never_over_something_else(file):
     run("locations", "add", "az1", "--token-file", "token")
     token = Path("token").read_text()

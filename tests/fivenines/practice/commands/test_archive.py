@@ -35,6 +35,7 @@ def command(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.slow
 def test_a_table_is_restored_through_the_stores_api(archive, command, tmp_path):
     """The new table has exactly the items of that time, and the answer says how many, of which partition, and up to which LSN."""
     with serving(tmp_path) as world:
@@ -56,6 +57,7 @@ def test_a_table_is_restored_through_the_stores_api(archive, command, tmp_path):
         assert "already exists" in err
 
 
+@pytest.mark.slow
 def test_each_partition_whose_archive_ends_early_is_named(archive, command, tmp_path):
     """The last write alone is later than the time that is asked for: the archives of all other partitions may lack something."""
     to = ("--archive", archive, "--endpoint")
@@ -117,6 +119,7 @@ def test_the_configured_archive_is_used_and_a_wrong_one_is_reported(archive, com
     assert "is no archive" in command("archive", "list", "--archive", "http://x")[2]
 
 
+@pytest.mark.slow
 def test_batches_fit_batch_write_item():
     small = [{"pk": {"S": str(n)}} for n in range(60)]
     assert [len(batch) for batch in split_batches(small)] == [25, 25, 10]

@@ -62,6 +62,7 @@ async def test_a_browser_starts_a_drill_reads_its_page_and_acknowledges_it(tmp_p
         assert (await demo.console("POST", ZONE, OWN)).has_status_and_text(409, "until it has resolved")
 
 
+@pytest.mark.slow
 async def test_one_drill_runs_at_a_time(tmp_path):
     async with demo_in(tmp_path) as (demo, control, clock):
         control.faults.side_effect = [NotRunning("no stack"), [{"id": "f1"}], [], []]

@@ -14,6 +14,7 @@ from fivenines.practice.demo.stack_reload import _SupervisedComponents
 TARGET = "{name: own, zone: az1, role: router, url: 'http://own.example/metrics'}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "is_real"),
     [

@@ -31,6 +31,7 @@ PLAN = (
 CALLS = 40
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", [0, 1], ids=["an SDK with monitoring on", "the hook"])
 async def test_an_applications_attempts_and_calls_are_counted_exactly(tmp_path: Path, index: int) -> None:
     """This holds for both ways of reporting."""

@@ -77,6 +77,7 @@ def some_history(chance: random.Random) -> list[Operation]:
     return sorted(history.operations, key=lambda o: o.called_at)
 
 
+@pytest.mark.slow
 def test_the_search_agrees_with_trying_every_order() -> None:
     """On small histories of all sorts the verdict is that of brute force, and both verdicts occur often."""
     chance = random.Random(7)
