@@ -49,7 +49,7 @@ TRAFFIC_UNKNOWN_SECONDS = 180.0
 
 
 class _StoredState(msgspec.Struct):
-    """What a snapshot has under ``checks``: the alerts, and the votes and watched time that must match them."""
+    """The section ``checks`` of a snapshot: the alerts, and the votes and watched time that must match them."""
 
     monitors: dict[ServiceName, MonitorState] = {}
     groups: GroupsState = msgspec.field(default_factory=GroupsState)

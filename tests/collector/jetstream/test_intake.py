@@ -18,9 +18,8 @@ from tests.canary.reporting.transports import Nats, TransportRig, transport_rig
 from tests.collector.samples import make_batch, running
 from tests.ports import free_port
 
-pytestmark = pytest.mark.peer("nats-server")
 
-
+@pytest.mark.peer("nats-server")
 async def test_batches_published_while_no_collector_runs_reach_the_next_one(tmp_path: Path) -> None:
     """The canary's batch is durable in the stream; a kill of the server in between changes nothing."""
     async with transport_rig("jetstream", tmp_path) as one:
@@ -37,6 +36,7 @@ async def test_batches_published_while_no_collector_runs_reach_the_next_one(tmp_
 
 
 @pytest.mark.proof(part="kills", ci=True)
+@pytest.mark.peer("nats-server")
 async def test_a_server_that_is_killed_again_and_again_loses_and_doubles_nothing(tmp_path: Path) -> None:
     """Kill -9 of the server among offers: each batch is offered until it is acknowledged, and counted once."""
     async with transport_rig("jetstream", tmp_path) as one, one.collector() as client:
@@ -56,6 +56,7 @@ async def _send(one: TransportRig, batches: int) -> None:
         await asyncio.sleep(0.002)
 
 
+@pytest.mark.peer("nats-server")
 async def test_each_shard_belongs_to_one_ledger(tmp_path: Path) -> None:
     """Two collectors with a shard each: every host is in one of the two ledgers, and the server gives none to a third ledger."""
     server = Nats(tmp_path)
@@ -87,6 +88,7 @@ def _config(server: Nats, folder: Path, shard: int) -> CollectorConfig:
     return CollectorConfig(port=free_port(), data_dir=folder, jetstream=intake)
 
 
+@pytest.mark.peer("nats-server")
 async def test_the_server_deduplicates_a_second_offer(tmp_path: Path) -> None:
     """The message id is the batch's identity: within the window the stream itself holds it once."""
     async with transport_rig("jetstream", tmp_path) as one:
@@ -110,6 +112,7 @@ def test_a_ledger_keeps_its_name(tmp_path: Path) -> None:
     assert load_consumer_id(tmp_path / "a") != load_consumer_id(tmp_path / "b")
 
 
+@pytest.mark.peer("nats-server")
 async def test_without_a_server_the_collector_serves_http(tmp_path: Path) -> None:
     """A stream that is away is waited for; the rest of the collector goes on."""
     config = CollectorConfig(

@@ -37,8 +37,6 @@ from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_batch, make_health, make_series
 from tests.ports import free_port
 
-pytestmark = pytest.mark.slow
-
 ZONE, DAY, HOST = "Asia/Kolkata", 86_400, "127.0.0.1"
 WEEK = Period.week_of(START, ZONE)
 MIDNIGHT = WEEK.start + DAY - WEEK.start % DAY
@@ -193,6 +191,7 @@ def counts(frame: pd.DataFrame, name: str) -> dict:
     }
 
 
+@pytest.mark.slow
 def test_the_frames_have_the_totals_of_the_report(live) -> None:
     report, found, _ = live
     assert report.provenance.recused_rows
@@ -221,6 +220,7 @@ def test_the_frames_have_the_totals_of_the_report(live) -> None:
         assert counts(found[name], name) == {(one.scope, one.source): (one.n, one.bad) for one in shown}
 
 
+@pytest.mark.slow
 def test_days_and_intervals_are_those_of_the_report(live) -> None:
     report, found, _ = live
     days, intervals = (
@@ -237,6 +237,7 @@ def test_days_and_intervals_are_those_of_the_report(live) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_incidents_have_a_row_for_each_service(live) -> None:
     incidents = live[1]["incidents"].set_index("service")
     assert incidents["duration_seconds"].round().to_dict() == {"db": 35, "shop": 18, "idle": 2}
@@ -248,6 +249,7 @@ def test_incidents_have_a_row_for_each_service(live) -> None:
     assert (incidents.loc["db", "locations"], pd.isna(incidents.loc["idle", "paged_at"])) == (("az1",), True)
 
 
+@pytest.mark.slow
 def test_uptime_is_that_of_the_report_and_days_and_rows_add_up_to_it(live) -> None:
     report, found, _ = live
     uptime = found["uptime"].set_index("service")
@@ -269,6 +271,7 @@ def digests(folder: Path) -> dict[Path, bytes]:
     }
 
 
+@pytest.mark.slow
 def test_files_give_the_same_whether_in_use_or_not_and_are_not_changed(site: Path, live) -> None:
     before = digests(site)
     _, remote, in_use = live
@@ -324,12 +327,14 @@ def trends(config: Path, *arguments: str):
     return CliRunner().invoke(app, ["trends", "--config", str(config), *arguments], env={"COLUMNS": "80"})
 
 
+@pytest.mark.slow
 def test_the_command_and_the_report_have_the_same_trends(site: Path, live) -> None:
     printed = json.loads(trends(site / "fivenines.yaml", "--until", WEEK.name, "--json").stdout)
     assert printed == msgspec.json.decode(msgspec.json.encode(live[0].trends))
     assert {one["service"] for one in printed["services"]} == {"db", "shop", "store"}
 
 
+@pytest.mark.slow
 def test_a_second_process_changes_no_figure(site: Path, live) -> None:
     """The two processes' parts meet in the middle of the week."""
     until = f"{WEEK.local(WEEK.start + 97 * DAY):%Y-%m-%d}"
@@ -338,6 +343,7 @@ def test_a_second_process_changes_no_figure(site: Path, live) -> None:
     assert weeks == {one.service: msgspec.to_builtins(one.weeks[-1]) for one in live[0].trends.services}
 
 
+@pytest.mark.slow
 def test_the_examples_of_the_guide_run(site: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     guide, names = (Path(__file__).parents[3] / "docs" / "guide" / "trends.md").read_text(encoding="utf-8"), {}
     monkeypatch.chdir(site)
@@ -350,6 +356,7 @@ def test_the_examples_of_the_guide_run(site: Path, monkeypatch: pytest.MonkeyPat
     )
 
 
+@pytest.mark.slow
 def test_the_command_fits_a_terminal_and_says_what_it_lacks(site: Path) -> None:
     overview, detail = (trends(site / "fivenines.yaml", *name, "--until", WEEK.name).stdout for name in ((), ("Shop",)))
     assert max(map(cell_len, (overview + detail).splitlines())) <= 80
@@ -360,6 +367,7 @@ def test_the_command_fits_a_terminal_and_says_what_it_lacks(site: Path) -> None:
     assert (unknown.exit_code, "Try shop" in unknown.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_the_command_does_without_incidents_but_not_without_counts(site: Path, tmp_path: Path) -> None:
     settings, config = json.loads((site / "fivenines.yaml").read_text()), tmp_path / "fivenines.yaml"
     settings["cfa"]["data_dir"] = str(tmp_path)
