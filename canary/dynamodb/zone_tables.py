@@ -25,9 +25,7 @@ from canary.dynamodb.store import build_probed_table
 from canary.dynamodb.worker import TableWorker
 from canary.reporting.metrics import Metrics
 from canary.reporting.recorder import Recorder
-from canary.reporting.transport_setup import (
-    new_boot_id,
-)
+from canary.reporting.transport_setup import new_boot_id
 from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Host
 from canary.self_check.selfcheck import SelfCheckRunner

@@ -13,10 +13,7 @@ from dataclasses import dataclass
 from canary.config import CanaryConfig
 from canary.reporting.absence import missed_probes
 from canary.reporting.backlog import BoundBatch, MemoryStorage, SpoolStorage
-from canary.reporting.confirmation_requests import (
-    ConfirmationSource,
-    HttpConfirmationSource,
-)
+from canary.reporting.confirmation_requests import ConfirmationSource, HttpConfirmationSource
 from canary.reporting.counts import BatchContent
 from canary.reporting.http import HttpTransport
 from canary.reporting.spool import Spool

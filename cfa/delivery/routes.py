@@ -6,14 +6,7 @@ is None, the incident is routed as a whole.
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from cfa.config.destinations import (
-    LOG_NAME,
-    Destination,
-    Escalation,
-    NotifiedSeverity,
-    Route,
-    destinations_by_name,
-)
+from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedSeverity, Route, destinations_by_name
 from cfa.incidents.incident import Incident, with_table_alias
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService

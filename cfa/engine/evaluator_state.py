@@ -16,12 +16,7 @@ import numpy as np
 from cfa.alerts.needed import as_needed
 from cfa.alerts.service_alerts import ServiceAlerts
 from cfa.config import CfaConfig
-from cfa.config.policy import (
-    NORMAL_THRESHOLDS,
-    REDUCED_REDUNDANCY_THRESHOLDS,
-    SCAN_WINDOW_SECONDS,
-    PageThresholds,
-)
+from cfa.config.policy import NORMAL_THRESHOLDS, REDUCED_REDUNDANCY_THRESHOLDS, SCAN_WINDOW_SECONDS, PageThresholds
 from cfa.detectors.checks.detector import CheckDetector
 from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
 from cfa.detectors.diagnosis.server_view import ServersView

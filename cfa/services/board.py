@@ -34,13 +34,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.open_incidents import OpenIncident, incidents_by_service, is_note
 from cfa.services.state_rule import STATES, ServiceFacts, StateName
 from cfa.services.states import ServiceStates
-from cfa.services.window_counts import (
-    LONGEST,
-    SHOWN_WINDOWS,
-    WINDOW_SECONDS,
-    service_counts,
-    windows_view,
-)
+from cfa.services.window_counts import LONGEST, SHOWN_WINDOWS, WINDOW_SECONDS, service_counts, windows_view
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD
 from cfa.uptime.book import UptimeBook

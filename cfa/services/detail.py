@@ -27,13 +27,7 @@ from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.windows import BAD
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.api_services import (
-    Blip,
-    Check,
-    CheckResult,
-    ServiceComponent,
-    ServiceDetail,
-)
+from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import Cell
 
 MAX_LISTED_BLIPS = 20

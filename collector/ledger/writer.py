@@ -13,14 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from collector.ingest.batch import RejectedError
-from collector.ingest.submission import (
-    ClientSubmission,
-    LedgerInput,
-    ScrapeSubmission,
-    Stored,
-    Submission,
-    WriteResult,
-)
+from collector.ingest.submission import ClientSubmission, LedgerInput, ScrapeSubmission, Stored, Submission, WriteResult
 from collector.ledger.file import is_storage_error
 from collector.ledger.ledger import Ledger
 from collector.ledger.pacing import CommitPacer

@@ -8,9 +8,7 @@ the failures are considered more than chance. :mod:`cfa.statistics.count_evidenc
 
 from dataclasses import dataclass
 
-from cfa.statistics.count_policy import (
-    TICK_SECONDS,
-)
+from cfa.statistics.count_policy import TICK_SECONDS
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,9 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from cfa.reports.model.public_fields import OUTAGE_COLUMNS
-from cfa.reports.model.report import (
-    Report,
-)
+from cfa.reports.model.report import Report
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
 RATIO_COLUMNS = (

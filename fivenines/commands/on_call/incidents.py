@@ -15,12 +15,7 @@ from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.name_checks import suggest_names
-from fivenines.commands.shared.options_operators import (
-    ByOption,
-    CfaOption,
-    escape_invalid_utf8,
-    operator_name,
-)
+from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_incidents import Incident, Incidents

@@ -18,12 +18,7 @@ from canary.config import SdkConfig
 from canary.kinds.registry import AnyCheck
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.running.fake_stack import call, free_ports, running, world
-from tests.canary.world import (
-    ADDRESSES,
-    Answer,
-    certificate,
-    config,
-)
+from tests.canary.world import ADDRESSES, Answer, certificate, config
 from tests.ports import free_port
 from tests.timing import stopwatch
 

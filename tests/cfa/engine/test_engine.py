@@ -25,14 +25,7 @@ from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, run_once, stored_messages
-from tests.cfa.shell_world import (
-    FakeCollector,
-    Receiver,
-    ScriptedEvaluator,
-    entry,
-    eventually,
-    serving,
-)
+from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedEvaluator, entry, eventually, serving
 from tests.ports import free_port
 
 EXPECTED_MESSAGES = [

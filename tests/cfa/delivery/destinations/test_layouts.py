@@ -20,15 +20,7 @@ from cfa.delivery.destinations.slack_message import build_message
 from cfa.messages.compose import compose
 from cfa.messages.message import Fact, ServiceRow
 from cfa.messages.view import webhook_view
-from tests.cfa.delivery.destinations.pages import (
-    MARKUP,
-    MARKUP_FIELDS,
-    RUNBOOK,
-    add_markup,
-    copies,
-    outage,
-    reword,
-)
+from tests.cfa.delivery.destinations.pages import MARKUP, MARKUP_FIELDS, RUNBOOK, add_markup, copies, outage, reword
 from tests.cfa.messages.channels import CHANNELS
 from tests.cfa.shell_world import Receiver, serving
 from tests.dashboards.browser import browser

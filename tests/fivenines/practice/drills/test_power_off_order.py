@@ -6,14 +6,7 @@ import time
 
 import pytest
 
-from fivenines.practice.checkers.history import (
-    UNRETURNED,
-    WRITES,
-    History,
-    Operation,
-    OperationKind,
-    OperationOutcome,
-)
+from fivenines.practice.checkers.history import UNRETURNED, WRITES, History, Operation, OperationKind, OperationOutcome
 from fivenines.practice.checkers.linearizable import check_linearizable
 from fivenines.practice.drills.durability import SORT_KEY
 
