@@ -29,6 +29,7 @@ from benchmarks import (
 )
 from benchmarks.figures import Result
 from benchmarks.locations import live as locations
+from benchmarks.traffic_noise import command as traffic_noise
 
 BENCHMARKS: dict[str, Callable[[], Result]] = {
     "bulk-counters": bulk_counters.run,
@@ -51,6 +52,7 @@ BENCHMARKS: dict[str, Callable[[], Result]] = {
     "noise": noise.run,
     "time-to-page": time_to_page.run,
     "traffic": traffic.run,
+    "traffic-noise": traffic_noise.run,
     "trends": trends.run,
     "watching": watching.run,
     "weekly-report": weekly_report.run,
