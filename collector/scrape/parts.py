@@ -14,6 +14,7 @@ from collector.config.selector import match_all, parse_matchers
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from collector.scrape.exposition import labels_of
 from collector.scrape.metrics_page import parse_number, samples_max
+from collector.scrape.statuses import status_of
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.observation import Outcome
@@ -27,6 +28,8 @@ class Meaning:
     part: str
     is_beyond_limit: bool
     outcome: Outcome
+    status: str | None
+    """The status of a failure, such as ``HTTP 503``, if its labels give one."""
     version: str
     bound: float | None
     """The upper bound of a histogram's bucket, or None for a sample of the counter."""
@@ -74,10 +77,12 @@ class ServiceParts:
         labels = labels_of(sample)
         part = self._part(labels)
         is_admitted = part == OTHER or part in self._published or self._admit(part)
+        outcome = self._outcome(labels)
         return Meaning(
             part=part if is_admitted else OTHER,
             is_beyond_limit=not is_admitted,
-            outcome=self._outcome(labels),
+            outcome=outcome,
+            status=self._status(labels) if outcome is Outcome.SERVER_FAULT else None,
             version=labels.get(self._config.version_label or "", ""),
             bound=parse_number(labels["le"]) if "le" in labels else None,
         )
@@ -100,3 +105,8 @@ class ServiceParts:
         if self._excluded_matchers and match_all(self._excluded_matchers, labels):
             return Outcome.CUSTOMER_FAULT
         return Outcome.SERVER_FAULT if match_all(self._bad_matchers, labels) else Outcome.SUCCESS
+
+    def _status(self, labels: Mapping[str, str]) -> str | None:
+        # The part is no status, and its label may hold a token that only the part's name masks.
+        tested = [matcher.label for matcher in self._bad_matchers if matcher.label != self._config.part]
+        return status_of({label: labels.get(label, "") for label in tested})

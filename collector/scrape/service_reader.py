@@ -23,6 +23,7 @@ from collector.scrape.parts import ServiceParts
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeResult
 from collector.scrape.replicas import INDISTINCT, Replicas
+from collector.scrape.statuses import commonest
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
@@ -174,6 +175,7 @@ class ServiceReader:
     def _by_part(self, increases: Mapping[str, int], sampling: Sampling, version: str | None) -> PartReadings:
         """Sum the increases of one software version by part and outcome."""
         counts: defaultdict[Outcome, dict[str, int]] = defaultdict(dict)
+        statuses: defaultdict[str, dict[str, int]] = defaultdict(dict)
         histograms: defaultdict[tuple[str, str], Counter[float]] = defaultdict(Counter)
         for sample, increase in increases.items():
             meaning = self._parts.meaning_of(sample)
@@ -183,6 +185,9 @@ class ServiceReader:
                 by_part = counts[meaning.outcome]
                 count = by_part.get(meaning.part, 0) + increase
                 by_part[meaning.part] = min(count, COUNT_MAX)
+                if meaning.status:
+                    failed = statuses[meaning.status]
+                    failed[meaning.part] = min(failed.get(meaning.part, 0) + increase, COUNT_MAX)
             elif meaning.outcome is Outcome.SUCCESS:
                 histograms[meaning.part, without_bound(sample)][meaning.bound] += increase
         return PartReadings(
@@ -190,6 +195,7 @@ class ServiceReader:
             at=sampling.at,
             counts=dict(counts),
             latency=self._latencies(histograms),
+            statuses=commonest(statuses),
             has_overflowed=self._parts.overflowed > 0,
             covered_seconds=sampling.covered_seconds,
         )

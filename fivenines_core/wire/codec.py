@@ -137,8 +137,9 @@ def encode_batch(batch: Batch) -> bytes:
 
 
 def encode_readings(message: Batch | FeedEntry) -> bytes:
-    """Encode a message without the defaults of ``covered_seconds`` and ``by_part``, which no canary uses."""
-    return encode(message).replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
+    """Encode a message without the defaults of ``statuses``, ``covered_seconds`` and ``by_part``, which no canary uses."""
+    encoded = encode(message).replace(b',"statuses":{}', b"")
+    return encoded.replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 
 
 def _decode(data: bytes, kind: type[T]) -> T:

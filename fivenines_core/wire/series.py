@@ -74,12 +74,16 @@ class PartReadings:
 
     ``series.table`` is the service. ``counts`` holds each outcome's counts by part, and ``latency`` each part's
     buckets. ``has_overflowed`` says that some parts are counted as ``other``, because there are too many.
+
+    ``statuses`` holds the failed requests by part for each status, such as ``HTTP 503`` or ``outcome=error``. It may
+    lack some failures: those with a rare status or none, and all that an older collector has counted.
     """
 
     series: Series
     at: int
     counts: dict[Outcome, dict[str, int]]
     latency: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    statuses: dict[str, dict[str, int]] = field(default_factory=dict)
     has_overflowed: bool = False
     covered_seconds: int = 1
 
