@@ -2,9 +2,10 @@
 
 An *outage* alert is about a service that is down, or that often fails (a *partial failure*). A *chronic* alert is about
 a low failure rate that lasts. A *location* alert is about a minority of locations that cannot reach the service. A
-service has at most one outage alert, one chronic alert, and one location alert for each location.
+*standing* alert is about failed requests that do not page. A service has at most one alert of each kind, but one location
+alert for each location.
 
-The rules in the modules ``outage``, ``chronic`` and ``location`` create the alerts and fill their fields.
+The rules in the modules of those four names create the alerts and fill their fields.
 :mod:`cfa.alerts.groups` turns alerts into incidents.
 """
 
@@ -16,6 +17,7 @@ from typing import Literal
 
 import msgspec
 
+from cfa.alerts.signs import are_new, failing_signs
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import TargetKey
@@ -27,7 +29,7 @@ from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
 from fivenines_core.wire.traffic import FailingTraffic
 
-AlertKind = Literal["outage", "chronic", "location"]
+AlertKind = Literal["outage", "chronic", "location", "standing"]
 
 
 MAX_EXAMPLES = 5
@@ -199,9 +201,11 @@ class Alert(msgspec.Struct, kw_only=True):
     blip_seconds: float = 0.0
     """The downtime of earlier blips, if the alert would not yet have fired without them."""
     traffic: FailingTraffic | None = None
-    """Set if it is a joint alert (:mod:`cfa.alerts.joint`). ``counts`` are still those of its probes."""
+    """Set if it is a standing or a joint alert (:mod:`cfa.alerts.joint`). ``counts`` are still those of its probes."""
     traffic_failed_at: Timestamp = NEVER
     """A time after which a real request has certainly failed."""
+    failing: list[Scope] = []
+    """With ``traffic``, the scope of each of its failures."""
     signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
     """The sources that have seen it, and the parts that have failed. A failure with other signs is no return."""
 
@@ -292,10 +296,10 @@ class Alert(msgspec.Struct, kw_only=True):
 
     def add_signs(self, signs: Collection[str]) -> None:
         """Record how the service fails now. If that is a new way, a return need not last before it pages."""
-        if set(signs) <= set(self.signs):
-            return
-        self.signs = sorted({*self.signs, *signs})
-        if self.returns:
+        # Once the checks have announced a return, the counts of its first moment may well look healthy.
+        is_another_outage = are_new(failing_signs(signs) if self.targets else signs, self.signs)
+        self.signs = sorted({*failing_signs(self.signs), *signs})
+        if self.returns and is_another_outage:
             self.returns = replace(self.returns, lasting=self.returns.count)
 
     def continue_from(self, previous: "Alert") -> None:

@@ -7,11 +7,11 @@ from cfa.alerts import extent
 from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
-from cfa.statistics.spans import clip, length, worst_of
+from cfa.statistics.spans import Stretch, clip, length, worst_of
 from cfa.uptime.charged_once import Measurement, charged_once
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.wire.incident import Worsening
-from fivenines_core.wire.traffic import FailingTraffic
+from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 
 
 class AlertFigures(NamedTuple):
@@ -27,16 +27,22 @@ class AlertFigures(NamedTuple):
 def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
     """Return an alert's figures. A service that has been removed has no ``monitor``."""
     healthy = StillHealthy()
+    if alert.kind == "standing":
+        return AlertFigures(healthy, worsening=None, downtime_seconds=0.0, unwatched_seconds=0.0, traffic=alert.traffic)
     worsening = None
     if monitor:
         healthy = monitor.results.still_healthy(alert.targets, alert.started_at, now)
         worsening = extent.latest_worsening(monitor, alert, now)
 
+    traffic = _traffic(alert, monitor, healthy)
+    if traffic and traffic.part_count:
+        parts = [_with_downtime(part, alert, monitor, recorder) for part in traffic.worst_parts]
+        traffic = replace(traffic, worst_parts=tuple(parts))
     return AlertFigures(
         healthy=healthy,
         worsening=worsening,
         downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),
-        traffic=_traffic(alert, monitor, healthy),
+        traffic=traffic,
         unwatched_seconds=_unwatched_seconds(alert, recorder, now),
     )
 
@@ -49,6 +55,19 @@ def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy
     if any(failure.example.at >= traffic.since for failure in monitor.votes.recent_failures):
         return traffic
     return replace(traffic, healthy_sources=(*traffic.healthy_sources, "checks"))
+
+
+def _with_downtime(
+    part: FailedShare, alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder
+) -> FailedShare:
+    """Return a part with what the incident has cost it. An outage of the checks counts for every part."""
+    stretches: list[Stretch] = []
+    if monitor and alert is monitor.joint.alert:
+        stretches += monitor.joint.part_stretches.get(part.name, ())
+    for outage in recorder.outages_in(alert.service, alert.incident_id or "", since=alert.first_began_at):
+        stretches += outage.stretches if outage.source == "checks" else outage.parts.get(part.name, ())
+    watched = recorder.watched.while_watched(alert.service, Measurement(stretches, is_of_checks=False))
+    return replace(part, downtime_seconds=sum(piece.seconds for _, piece in worst_of(watched.stretches)))
 
 
 def _open_measurements(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Measurement]:
@@ -69,7 +88,8 @@ def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: Up
     """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
     measurements = _open_measurements(alert, monitor, now)
     if alert.incident_id is not None:
-        measurements += recorder.measurements_of(alert.service, alert.incident_id, since=alert.first_began_at)
+        recorded = recorder.outages_in(alert.service, alert.incident_id, since=alert.first_began_at)
+        measurements += [outage.measurement for outage in recorded]
     watched = [recorder.watched.while_watched(alert.service, each) for each in measurements]
     stretches = [stretch for charged in charged_once(watched) for stretch in charged]
     return sum(piece.seconds for _, piece in worst_of(stretches))

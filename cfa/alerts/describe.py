@@ -69,6 +69,7 @@ def affected_service(alert: Alert) -> AffectedService:
         end_reason=alert.end_reason,
         recovered_at=alert.recovered_at,
         traffic=alert.traffic,
+        failing=tuple(alert.failing),
     )
 
 
@@ -209,8 +210,8 @@ class IncidentWriter:
             affected_service(alert),
             summary=how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
-            # A service that only one location cannot reach is not down.
-            downtime_seconds=None if alert.location else figures.downtime_seconds,
+            # A service that only one location cannot reach is not down. Standing errors are no outage either.
+            downtime_seconds=None if alert.kind in ("location", "standing") else figures.downtime_seconds,
             unwatched_seconds=figures.unwatched_seconds,
             blip_seconds=alert.blip_seconds,
             worsening=figures.worsening,

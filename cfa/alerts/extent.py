@@ -6,11 +6,10 @@ A *target* is one check at one address, and its *votes* are the latest results o
 from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
-from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.report import WHOLE, TrafficFailure
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS
 from cfa.statistics.spans import Span, whole_second
-from fivenines_core.wire.flapping import RETURN_PAGE_SECONDS
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 
@@ -35,28 +34,8 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
         until = min(target.down_until for target in deciding)
         worked_at = max((vote.good_at for target in deciding for vote in target.votes.values()), default=NEVER)
         has_lasted = until - proven_from >= monitor.votes.page_after(now)
-        failures.append(TotalFailure(check, since, worked_at, has_lasted))
+        failures.append(TotalFailure(check, since, worked_at, has_lasted, seconds=until - proven_from))
     return failures
-
-
-def lasting_returns(
-    monitor: ServiceMonitor, alert: Alert, failures: list[TotalFailure], known_at: float, now: float
-) -> list[TotalFailure]:
-    """Return the checks that have been down again for two minutes, in an alert that traffic has kept open meanwhile.
-
-    Had the alert ended with their recovery, this would be a return that pages. Under a new name, each makes the alert
-    worse instead, unless it was down already at ``known_at``, the time of the latest page or acknowledgement.
-    """
-    up_since = monitor.joint.checks_up_since
-    is_under_flapping_rule = alert.returns is not None and alert.returns.since > up_since
-    if up_since == NEVER or is_under_flapping_rule:
-        return []
-    returns = []
-    for failure in failures:
-        if max(up_since, known_at) < failure.since <= now - RETURN_PAGE_SECONDS:
-            name = f"{failure.check} again at {failure.since:.0f}"
-            returns.append(TotalFailure(name, failure.since, failure.worked_at, failure.has_lasted))
-    return returns
 
 
 def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:
@@ -98,10 +77,18 @@ def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> f
 
 def _widely_failing_with_traffic(monitor: ServiceMonitor, now: float) -> float | None:
     starts = [widely_failing_since(monitor, member, now) for member in monitor.members if member.is_failing]
-    for failure in monitor.joint.failures:
-        if failure.part == WHOLE and failure.is_failing and failure.share >= WIDE_SHARE:
-            starts.append(failure.since)
+    starts += [failure.since for failure in wide_failures(monitor) if failure.is_failing]
     return min((since for since in starts if since is not None), default=None)
+
+
+def wide_failures(monitor: ServiceMonitor) -> list[TrafficFailure]:
+    """Return the failures of the sources that see half of the service's requests fail."""
+    # A part that is only suspected is still counted in the whole.
+    failures = [failure for failure in monitor.joint.failures if failure.is_due or failure.part == WHOLE]
+    shares: dict[str, float] = {}
+    for failure in failures:
+        shares[failure.source] = shares.get(failure.source, 0.0) + failure.share_of_all
+    return [failure for failure in failures if shares[failure.source] >= WIDE_SHARE]
 
 
 def totally_down(monitor: ServiceMonitor, now: float) -> list[Span]:

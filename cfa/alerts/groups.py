@@ -8,7 +8,7 @@ An alert joins an open incident only if that incident's page can stand for the a
 (:mod:`cfa.alerts.held_back`). Otherwise the alert gets a new incident, which a pager shows separately. If
 grouping or describing an alert raises an exception, the alert still gets an incident, with fewer details if need be.
 
-An alert is of one of three kinds: an *outage*, a *chronic* low rate of failures, or a *location* that alone cannot
+An alert is an *outage*, a *chronic* low rate of failed probes, *standing* errors, or a *location* that alone cannot
 reach the service. A *group* is an open incident with its ended alerts, and the incident's *members* are its open
 alerts. A *return* is an outage that begins soon after the service's previous page was resolved; it pages only if it
 lasts (:mod:`fivenines_core.wire.flapping`).
@@ -24,6 +24,7 @@ from cfa.alerts.describe import IncidentWriter, affected_service, plain_details
 from cfa.alerts.false_alarm import earlier_outage, without_falsely_affected
 from cfa.alerts.group import Group, GroupsState, Members, Resolution, by_incident
 from cfa.alerts.held_back import HeldBack
+from cfa.alerts.signs import is_same_outage
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
@@ -37,7 +38,7 @@ from cfa.incidents.lifecycle import (
     reopen_incident,
     with_details,
 )
-from cfa.incidents.recovery_reasons import BLIP, RECOVERED, RECOVERY_REASONS
+from cfa.incidents.recovery_reasons import BLIP, RECOVERED, RECOVERY_REASONS, STANDING_ERRORS
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from cfa.incidents.triaged import TriagedIncident
@@ -46,6 +47,8 @@ from fivenines_core.wire.flapping import RETURN_SECONDS, RETURNED, STAYS_DOWN
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService, EventName
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
+
+_UNGROUPED_KINDS = ("chronic", "standing")
 
 
 class IncidentGroups:
@@ -132,8 +135,8 @@ class IncidentGroups:
             related = [other for other in others if own_cause.is_related(other)]
             returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
-        # A chronic alert gets an incident to itself.
-        if alert.kind == "chronic":
+        # A chronic or a standing alert gets an incident to itself.
+        if alert.kind in _UNGROUPED_KINDS:
             return self._open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.
         if alert.kind == "location":
@@ -211,8 +214,8 @@ class IncidentGroups:
         details = self._details(alerts)
         details["related"] = related
         signal = AlarmSignal.PAGE if first.severity == "page" else AlarmSignal.TICKET
-        # A service may have a chronic incident beside an outage, so their ids must differ.
-        key = "chronic" if first.kind == "chronic" else ""
+        # A service may have such an incident beside an outage, so their ids must differ.
+        key = first.kind if first.kind in _UNGROUPED_KINDS else ""
         events = self._new_incident(Detection(signal, first.reason, at, details, key), first)
         group = Group(events[-1].incident)
         self.state.open[group.incident.id] = group
@@ -240,7 +243,7 @@ class IncidentGroups:
         if at - resolution.at > RETURN_SECONDS or not self.state.is_known(resolution.incident_id):
             return None
         # A failure of another tenant, or one that another source sees, is probably another fault.
-        if not set(alert.signs) <= set(resolution.signs):
+        if not is_same_outage(alert.signs, resolution.signs):
             return None
         return resolution.incident_id
 
@@ -312,6 +315,10 @@ class IncidentGroups:
             if group.follows in self.state.open:
                 return []
             return [self._close(group, at, self._end_reason(group))]
+
+        if alerts[0].kind == "standing":
+            has_new_figures = alerts[0].traffic != group.incident.affected[0].traffic
+            return [self._update(group, alerts, STANDING_ERRORS, at)] if has_new_figures else []
 
         before = {each.service: each for each in group.incident.affected if each.state != "recovered"}
         after = {alert.service: affected_service(alert) for alert in alerts}
@@ -510,6 +517,6 @@ def _has_moved_or_ended(before: AffectedService, after: AffectedService | None) 
 def _outline(affected_services: Iterable[AffectedService]) -> dict[str, object]:
     """Return what triage and delivery must know of each affected service as soon as it changes."""
     return {
-        each.service: (each.state, each.scope, each.returns, each.traffic_sources, each.further_parts)
+        each.service: (each.state, each.scope, each.failing, each.returns, each.traffic_sources, each.further_parts)
         for each in affected_services
     }

@@ -2,20 +2,23 @@
 
 While traffic is involved, grouping sees only the *joint* alert. The rules for checks go on opening and ending their own
 alerts, which are then its *members* and have no incident. If one of those has paged first, the joint alert takes over
-its incident. It ends when every member and every failure of traffic has.
+its incident. It ends when every member and every failure of traffic has, apart from muted parts.
 """
 
 from collections.abc import Sequence
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
-from operator import attrgetter
 
 import msgspec
 
 from cfa.alerts.alert import Alert, AlertCounts, Signal
-from cfa.alerts.next_fault import PagedFault
-from cfa.alerts.traffic_worsening import TrafficWorsening
+from cfa.alerts.coverage import Coverage
+from cfa.alerts.failure_scopes import listed_parts, scope_of_part
+from cfa.alerts.retrospect import Retrospect
+from cfa.alerts.signs import CHECKS, signs_of
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
+from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS
 from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.page_after import RECOVERY_SECONDS
@@ -23,7 +26,6 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource, FailingTraffic
 
 SEVERE_SHARE = 0.5
-MAX_FURTHER_PARTS = 3
 OUTLASTED_SECONDS = 30.0
 """So long after the checks have recovered, the latest counts no longer describe their outage."""
 
@@ -43,11 +45,14 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     failures: list[TrafficFailure] = []
     """The open failures of its traffic, including those that are too short or too late to raise an alert."""
     stretches: list[Stretch] = []
-    """Their downtime."""
-    worsening: TrafficWorsening | None = None
-    """None until the alert is a page."""
-    at_its_worst: FailingTraffic | None = None
-    """The description for the all-clear, in case the latest is only that of the failure's tail."""
+    part_stretches: dict[str, tuple[Stretch, ...]] = {}
+    """Their downtime, and that of the worst parts."""
+    parts: list[str] = []
+    """The failing parts that the incident lists."""
+    left_out: set[str] = set()
+    """The keys of the muted failures that the alert is not about, because something else has failed beside them."""
+    coverage: Coverage = msgspec.field(default_factory=Coverage)
+    retrospect: Retrospect = msgspec.field(default_factory=Retrospect)
     ends: list[_End] = []
     checks_up_since: Timestamp = NEVER
     """The latest recovery of a member."""
@@ -76,46 +81,52 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     # --- A tick of the traffic ---
 
-    def follow_traffic(self, alert: Alert, report: TrafficReport) -> None:
+    def take_failures(self, report: TrafficReport | None) -> None:
+        """Note the open failures of a tick. Without any failure, there is no report."""
+        self.failures = [failure for failure in report.failures if not failure.end_reason] if report else []
+        self.stretches = list(report.stretches) if report else []
+        self.part_stretches = report.part_stretches if report else {}
+        self.left_out &= {failure.key for failure in report.failures if failure.is_muted} if report else set()
+
+    def follow_traffic(self, alert: Alert, report: TrafficReport, routed_parts: AbstractSet[str]) -> None:
         """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
-        for failure in report.failures:
-            self._set_end(failure.source, failure.part, failure.end_reason)
-            self.traffic_until = max(self.traffic_until, *failure.last_count)
+        if any(failure.severity == "page" and not failure.is_muted for failure in self.failures):
+            self._leave_out_muted()
+        self._record_ends([failure for failure in report.failures if failure.key not in self.left_out])
 
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]
         if paging := [failure for failure in due if failure.severity == "page"]:
             is_severe = any(failure.share >= SEVERE_SHARE for failure in paging)
             _page(alert, "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk")
         elif due and not alert.has_fired:
-            is_lone_client = report.description.lone_client is not None
-            alert.fire("one_customer_alone" if is_lone_client else "evidence_without_materiality")
+            alert.fire("one_customer_alone")
 
-        current = [failure for failure in self._failing(alert) if failure.has_failed_in_tick]
-        # During a recovery, the description stays that of the failure.
-        if current or alert.traffic is None:
+        failing = self._failing(alert)
+        current = [failure for failure in failing if failure.has_failed_in_tick]
+        # During a recovery, the description stays that of the failure. So it does while only a slower source's echo is left.
+        if any(not failure.echo_of for failure in current) or alert.traffic is None:
             alert.traffic = report.description
-            self.at_its_worst = max(
-                report.description, self.at_its_worst or report.description, key=attrgetter("share")
-            )
+            self.retrospect.add(report.description)
         for failure in current:
             self.last_count = max(self.last_count or failure.last_count, failure.last_count)
             alert.traffic_failed_at = max(alert.traffic_failed_at, failure.failed_after)
+        self.parts = listed_parts([each for each in failing if each.is_due], report.parts_failing_alike, routed_parts)
         if current:
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
-    def follow_worsening(self, alert: Alert, report: TrafficReport, told_at: float, now: float) -> None:
-        """Compare a page's traffic with how it was at ``told_at``, when people last had news of the service."""
-        self.worsening = self.worsening or TrafficWorsening()
-        self.worsening.follow(report, told_at, now)
-        if alert.returns and not alert.is_failing:
-            self.worsening.paged = PagedFault()  # the flapping rule decides about the next failure
+    def _leave_out_muted(self) -> None:
+        self.left_out |= {failure.key for failure in self.failures if failure.is_muted}
+
+    def follow_coverage(
+        self, alert: Alert, report: TrafficReport, checks: TotalFailure | None, told_at: float, now: float
+    ) -> None:
+        """Look for what a page does not cover. ``told_at`` is when people last had news of the service."""
+        self.coverage.follow(report, checks, told_at, now)
         if alert.traffic:
-            latest = self.worsening.further_parts[-MAX_FURTHER_PARTS:]
-            alert.traffic = replace(alert.traffic, further_parts=tuple(latest))
+            alert.traffic = replace(alert.traffic, further_parts=tuple(self.coverage.further_parts))
 
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
-        signs = [source.name for source in report.description.sources]
-        signs += [f"part {part}" for part in report.parts]
+        signs = signs_of(report.description, self.parts)
         do_checks_fail = bool(alert.targets) and self.checks_up_since < (alert.unbroken_since or NEVER)
         if do_checks_fail:
             # Traffic that fails with the checks is part of their outage, even if it did not notice the last one.
@@ -126,14 +137,16 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     def _holding(self, alert: Alert) -> list[TrafficFailure]:
         """Return the failures that keep the alert open. A page does not wait for what deserves only a ticket."""
+        failures = [failure for failure in self.failures if failure.key not in self.left_out]
         if alert.severity == "page":
-            return [failure for failure in self.failures if failure.severity != "ticket"]
-        return self.failures
+            return [failure for failure in failures if failure.severity != "ticket"]
+        return failures
 
     def _failing(self, alert: Alert) -> list[TrafficFailure]:
-        """Return those of them that fail now. After a recovery, a burst counts only once it has lasted."""
+        """Return those of them that fail now. A burst counts before it has lasted only in an outage of the checks."""
         failing = [failure for failure in self._holding(alert) if failure.is_failing]
-        return [failure for failure in failing if failure.is_due or alert.recovered_at is None]
+        are_checks_failing = bool(alert.targets) and alert.recovered_at is None
+        return [failure for failure in failing if failure.is_due or are_checks_failing]
 
     # --- The members ---
 
@@ -141,7 +154,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Note that an alert of the checks has ended."""
         if member.has_fired and member.end_reason in RECOVERY_REASONS:
             self.checks_up_since = max(self.checks_up_since, member.ended_at or NEVER)
-            self._set_end("checks", WHOLE, RECOVERED)
+            self.ends = list(dict.fromkeys([*self.ends, _End("checks", WHOLE, RECOVERED)]))
 
     def follow_members(self, alert: Alert, members: Sequence[Alert], now: float) -> bool:
         """Bring the alert up to date with its open members, outage first. Return whether it has ended."""
@@ -150,6 +163,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.checks_up_since = max(self.checks_up_since, member.recovered_at or NEVER)
             if member.severity == "page":
                 _page(alert, member.reason)
+                self._leave_out_muted()
         self._record_failing(alert, fired)
         self._show_checks(alert, fired)
         if alert.is_failing:
@@ -158,12 +172,16 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
         if all(member.recovered_at for member in fired):
             alert.record_recovery(self._up_since(alert))
+            if alert.returns:
+                self.coverage.told_at = None  # the flapping rule decides about the next failure
         is_watched_return = alert.returns is not None and now - self._up_since(alert) < alert.recovery_seconds
         reason = self._end_reason()
         if members or self._holding(alert) or (is_watched_return and reason == RECOVERED):
             return False
-        if alert.traffic and self.at_its_worst and self.at_its_worst.share > 2 * alert.traffic.share:
-            alert.traffic = self.at_its_worst
+        if alert.traffic:
+            still_muted = {failure.part for failure in self.failures if failure.is_muted and failure.is_failing}
+            alert.traffic = self.retrospect.describe(alert.traffic)
+            alert.note = self.retrospect.note(alert.traffic, sorted(still_muted - {WHOLE})) or alert.note
         alert.end(Signal.RECOVERED, self._up_since(alert), reason)
         self.forget(alert)
         return True
@@ -178,7 +196,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if spans:
             alert.record_failing(min(since for since, _ in spans), max(until for _, until in spans))
         if any(member.is_failing for member in members):
-            alert.add_signs(["checks"])
+            alert.add_signs([CHECKS])
 
     def _show_checks(self, alert: Alert, fired: Sequence[Alert]) -> None:
         """Describe the failing checks by the first member, until the traffic has outlasted them."""
@@ -193,15 +211,20 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.down_span = fired[0].down_span
 
     def _update_scope(self, alert: Alert, failing_members: Sequence[Alert]) -> None:
-        """Set the narrowest scope that holds all that fails. Traffic widens it only once it has lasted."""
+        """Set the scope of each failure, and the narrowest that holds them all. Traffic counts once it has lasted."""
+        due = [failure for failure in self._failing(alert) if failure.is_due]
         scopes = [member.scope for member in failing_members]
-        is_last_of_checks_outage = bool(alert.targets) and not failing_members
-        if is_last_of_checks_outage:
-            return
-        if alert.traffic and any(failure.is_due for failure in self._failing(alert)):
+        failing = [member.scope | {"endpoint": key.check} for member in failing_members for key in member.targets]
+        if alert.traffic and due:
             scopes.append(_scope_of(alert, alert.traffic))
-        if not scopes:
+            if any(failure.is_general for failure in due):
+                failing.append(scopes[-1])
+            failing += [scope_of_part(alert.service, part) for part in self.parts]
+        is_last_of_checks_outage = bool(alert.targets) and not failing_members
+        if is_last_of_checks_outage or not scopes:
             return
+        # A check is listed once for each of its failing addresses.
+        alert.failing = list({tuple(scope.items()): scope for scope in failing}.values())
         first = scopes[0]
         if all(scope == first for scope in scopes):
             alert.scope = first
@@ -222,11 +245,14 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         ended_at = (since + until) / 2 if since > self.checks_up_since else self.checks_up_since
         return max(alert.started_at, ended_at)
 
-    def _set_end(self, source: EvidenceSource, part: str, reason: str) -> None:
-        """Note how a failure has ended. An empty reason says that it is open."""
-        self.ends = [end for end in self.ends if (end.source, end.part) != (source, part)]
-        if reason:
-            self.ends.append(_End(source, part, reason))
+    def _record_ends(self, failures: Sequence[TrafficFailure]) -> None:
+        """Note how failures have ended. The end of one that is open again no longer counts."""
+        reported = {(failure.source, failure.part) for failure in failures if failure.is_due}
+        self.ends = [end for end in self.ends if (end.source, end.part) not in reported]
+        for failure in failures:
+            self.traffic_until = max(self.traffic_until, *failure.last_count)
+            if failure.is_due and failure.end_reason:
+                self.ends.append(_End(failure.source, failure.part, failure.end_reason))
 
     def _end_reason(self) -> str:
         """Return ``RECOVERED``, unless a failure has ended without good requests, and no other source has had any."""
@@ -245,8 +271,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if alert.severity == "page":
             self.last_outage = (alert.started_at, alert.ended_at or alert.started_at)
         self.alert = None
-        self.worsening = None
-        self.at_its_worst = None
+        self.left_out = set()
+        self.coverage = Coverage()
+        self.retrospect = Retrospect()
         self.ends = []
         self.checks_up_since = NEVER
         self.last_count = None
@@ -262,7 +289,7 @@ def _page(alert: Alert, reason: str) -> None:
 
 def _scope_of(alert: Alert, traffic: FailingTraffic) -> dict[str, str]:
     if traffic.only_part:
-        return {"table": f"{alert.service}/{traffic.only_part}"}
+        return scope_of_part(alert.service, traffic.only_part)
     # A zone's share of the failures varies by chance. The scope must not follow that back and forth.
     if traffic.zone and (not alert.scope or alert.scope.get("zone") == traffic.zone):
         return {"zone": traffic.zone, "service": alert.service}

@@ -9,7 +9,8 @@ alert, each with its own rule:
 * :mod:`~cfa.alerts.chronic`: single probes fail now and then, more often than the objective allows. Such a
   failure is held as ``isolated`` for a moment, and counts only if no outage follows it.
 
-While the service's real requests fail, one :mod:`~cfa.alerts.joint` alert stands for them and its checks.
+While the service's real requests fail, one :mod:`~cfa.alerts.joint` alert stands for them and its checks. Failed
+requests that do not page have a :mod:`~cfa.alerts.standing` alert beside that.
 
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. An alert is usually
 ended by its rule. It also ends if an operator resolves it, if its check is removed, if its failures prove to be false,
@@ -27,11 +28,12 @@ from cfa.alerts.joint import JointRule
 from cfa.alerts.late import LateResults
 from cfa.alerts.location import LocationRule
 from cfa.alerts.outage import OutageRule
+from cfa.alerts.standing import StandingRule
 from cfa.alerts.status import ServiceStatus, status_of
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes, VotesState
-from cfa.detectors.traffic.report import TrafficFailure, TrafficReport
+from cfa.detectors.traffic.report import StandingReport, TrafficFailure, TrafficReport
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.subject import Subject
@@ -49,6 +51,7 @@ class MonitorState(msgspec.Struct, array_like=True):
     location: LocationRule = msgspec.field(default_factory=LocationRule)
     chronic: ChronicRule = msgspec.field(default_factory=ChronicRule)
     joint: JointRule = msgspec.field(default_factory=JointRule)
+    standing: StandingRule = msgspec.field(default_factory=StandingRule)
 
 
 class ServiceMonitor:
@@ -63,6 +66,7 @@ class ServiceMonitor:
         "_outage",
         "joint",
         "results",
+        "standing",
         "votes",
     )
 
@@ -73,20 +77,20 @@ class ServiceMonitor:
         self._location = state.location
         self._chronic = state.chronic
         self.joint = state.joint
+        self.standing = state.standing
         self._ended: list[Alert] = []
         self._ended_members: list[Alert] = []
         self._late_downtime: list[Alert] = []
 
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
-        return MonitorState(self.votes.stored(), self._outage, self._location, self._chronic, self.joint)
+        return MonitorState(self.votes.stored(), self._outage, self._location, self._chronic, self.joint, self.standing)
 
     @property
     def alerts(self) -> list[Alert]:
         """The open alerts that go into incidents, pending or firing."""
-        if self.joint.alert is None:
-            return self.check_alerts
-        return [self.joint.alert, *(alert for alert in self.check_alerts if not self._is_member(alert))]
+        by_themselves = [alert for alert in self.check_alerts if not self._is_member(alert)]
+        return [alert for alert in (self.joint.alert, *by_themselves, self.standing.alert) if alert]
 
     @property
     def members(self) -> list[Alert]:
@@ -106,7 +110,7 @@ class ServiceMonitor:
         """True if nothing can change until the next failure."""
         if self.votes.suspects or self._location.alerts or self._chronic.alert or self._chronic.isolated:
             return False
-        return self._outage.is_quiet and self.joint.alert is None
+        return self._outage.is_quiet and self.joint.alert is None and self.standing.alert is None
 
     @property
     def has_news(self) -> bool:
@@ -231,15 +235,16 @@ class ServiceMonitor:
 
     # --- Traffic ---
 
-    def follow_traffic(self, report: TrafficReport, is_past: Callable[[TrafficFailure], bool], now: float) -> None:
+    def follow_traffic(
+        self, report: TrafficReport, is_past: Callable[[TrafficFailure], bool], routed_parts: set[str], now: float
+    ) -> None:
         """Apply a tick's report. A failure that ``is_past`` belongs to an outage that is over, and opens no alert."""
         joint = self.joint
-        joint.failures = [failure for failure in report.failures if not failure.end_reason]
-        joint.stretches = list(report.stretches)
+        joint.take_failures(report)
         if joint.alert is None:
             self._open_joint([each for each in joint.failures if each.has_failed_in_tick], is_past)
         if joint.alert:
-            joint.follow_traffic(joint.alert, report)
+            joint.follow_traffic(joint.alert, report, routed_parts)
             self.follow_joint(now)
 
     def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:
@@ -259,9 +264,11 @@ class ServiceMonitor:
             if any(failure.severity == "page" for failure in due):
                 self.joint.take_over(outage)
         elif due:
-            # A stray error can make a small tenant's share of a general failure look much older than it is.
-            main = [failure for failure in failures if failure.is_main and not is_past(failure)]
-            self.joint.open(self.votes.service.name, min(failure.since for failure in main or due))
+            self.joint.open(self.votes.service.name, min(failure.since for failure in due))
+
+    def follow_standing_errors(self, report: StandingReport, routed_parts: set[str], now: float) -> None:
+        """Open, update or end the ticket for standing errors."""
+        self._ended += self.standing.follow(self.votes.service.name, report, routed_parts, now)
 
     def follow_joint(self, now: float) -> None:
         """Bring the joint alert up to date with its members, and end it if nothing fails any more."""
@@ -350,6 +357,10 @@ class ServiceMonitor:
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
         alert.close(reason, now)
+        if alert is self.standing.alert:
+            self.standing.forget(now)
+            self._ended.append(alert)
+            return
         if alert is self.joint.alert:
             for member in self.members:
                 self.close(member, reason, now)

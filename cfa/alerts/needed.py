@@ -7,7 +7,7 @@ incident yet. A *target* is one check at one address, and its *votes* are the la
 
 from math import inf
 
-from cfa.alerts.extent import WIDE_SHARE
+from cfa.alerts.extent import wide_failures
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.vote import Timing
@@ -41,11 +41,10 @@ def as_needed(monitor: ServiceMonitor) -> NeededService:
     joint = monitor.joint
     if joint.last_outage:
         failures.append(joint.last_outage)
-    for failure in joint.failures:
-        # The first counts of a failure are partly healthy, so its share is not known while it is only watched.
-        may_be_wide = failure.share >= WIDE_SHARE or not failure.is_due
-        if failure.part == WHOLE and may_be_wide:
-            failures.append((failure.since, inf if failure.is_failing else failure.until))
+    # The first counts of a failure are partly healthy, so its share is not known while it is only watched.
+    may_be_wide = [failure for failure in joint.failures if failure.part == WHOLE and not failure.is_due]
+    for failure in (*wide_failures(monitor), *may_be_wide):
+        failures.append((failure.since, inf if failure.is_failing else failure.until))
     if not healthy_at_by_check and monitor.votes.service.part_labels:
         lag_seconds = TRAFFIC_LAG_SECONDS
     return NeededService(failures, min(healthy_at_by_check.values(), default=NEVER), lag_seconds)

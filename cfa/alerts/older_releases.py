@@ -4,9 +4,9 @@ from collections.abc import Callable
 
 import msgspec
 
-from cfa.alerts.traffic_worsening import is_much_worse
 from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
 from cfa.incidents.incident import Incident
+from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.wire.traffic import UNSPLIT
 
 
@@ -19,7 +19,7 @@ def without_paged_failures(
         if failure.part != WHOLE:
             return _stands_for(incident_of(f"{service}/{failure.part}"), failure)
         # Older releases had no incident for the whole, but one for its worst parts.
-        parts = [UNSPLIT, *(each.part for each in report.failures)]
+        parts = [UNSPLIT, *report.parts_failing_alike, *(each.part for each in report.failures)]
         return any(_stands_for(incident_of(f"{service}/{part}"), failure) for part in parts)
 
     failures = [failure for failure in report.failures if failure.end_reason or not is_known(failure)]
@@ -29,4 +29,4 @@ def without_paged_failures(
 def _stands_for(incident: Incident | None, failure: TrafficFailure) -> bool:
     if incident is None or (failure.severity == "page" and incident.severity != "page"):
         return False
-    return not is_much_worse(failure.held_share, incident.evidence.share)
+    return not is_clearly_worse(failure.level.at_least, incident.evidence.share)

@@ -7,7 +7,7 @@ The code for each service runs behind a fault barrier, ``faults``, which reports
 services go on.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import msgspec
@@ -15,7 +15,8 @@ import msgspec
 from cfa.alerts import extent
 from cfa.alerts.alert import Alert
 from cfa.alerts.alert_figures import AlertFigures, figures_of
-from cfa.alerts.describe import IncidentWriter, recorded_outage
+from cfa.alerts.describe import IncidentWriter, affected_service, recorded_outage
+from cfa.alerts.failure_scopes import muted_parts, routed_parts
 from cfa.alerts.group import GroupsState
 from cfa.alerts.groups import IncidentGroups
 from cfa.alerts.late_traffic import past_outages
@@ -24,10 +25,11 @@ from cfa.alerts.status import ServiceStatus
 from cfa.config import CfaConfig
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.detector import CheckDetector, CheckFinding
-from cfa.detectors.traffic.report import TrafficReport
+from cfa.detectors.traffic.report import StandingReport, TrafficReport
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.incidents.silence import ids_covering
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from cfa.statistics.spans import Span
@@ -68,6 +70,8 @@ class ServiceAlerts:
 
     def __init__(self, config: CfaConfig, checks: CheckDetector, recorder: UptimeRecorder, triage: Triage) -> None:
         self._inventory = config.inventory
+        self._region = config.region
+        self._routed_parts = routed_parts(config)
         self._create_votes = checks.create_votes
         self._environment = checks.environment
         self._recorder = recorder
@@ -147,28 +151,62 @@ class ServiceAlerts:
         self._active[service] = monitor
         needed = [self.monitor(name) for name in sorted(self._inventory.dependencies_of(service))]
         past = past_outages(monitor, needed, self._triage.times_muted(service, at))
-        monitor.follow_traffic(report, lambda failure: any(outage.explains(failure) for outage in past), at)
+        monitor.follow_traffic(
+            report, lambda failure: any(outage.explains(failure) for outage in past), self._routed_parts[service], at
+        )
         alert = monitor.joint.alert
         if alert and alert.severity == "page":
-            monitor.joint.follow_worsening(alert, report, self._latest_news_at(monitor, alert, at), at)
+            checks = self._paging_checks(monitor, at)
+            monitor.joint.follow_coverage(alert, report, checks, self._latest_news_at(alert, at), at)
 
-    def _latest_news_at(self, monitor: ServiceMonitor, alert: Alert, at: float) -> float:
-        """Return the time of an alert's latest page, or of the latest news that a check is down everywhere."""
+    def _paging_checks(self, monitor: ServiceMonitor, at: float) -> TotalFailure | None:
+        """Return the member of a joint alert that would page by itself, if there is one."""
+        for member in monitor.members:
+            is_paging = member.has_fired and member.severity == "page" and member.recovered_at is None
+            if is_paging and not self._triage.mutes_covering(affected_service(member), "page", at):
+                since = member.unbroken_since or member.started_at
+                return TotalFailure(
+                    member.kind, since, self._healthy_at(member), has_lasted=True, seconds=member.down_seconds
+                )
+        return None
+
+    def _latest_news_at(self, alert: Alert, at: float) -> float:
+        """Return the time of an alert's latest page, or of the latest update that said that it is worse."""
         status = self._triage.alert(alert.incident_id or "", alert.service)
         if status is None or not status.is_announced:
             return at  # its page is yet to come, and will say how things are then
-        down = [failure for failure in extent.total_failures(monitor, alert, self._now()) if failure.has_lasted]
-        return max([status.changed_at, *(failure.since + monitor.votes.page_after(at) for failure in down)])
+        told_at = max(status.changed_at, status.worse_at)
+        # Whoever acknowledges checks that are down again expects the requests to fail again too.
+        down = extent.total_failures(self.monitor(alert.service), alert, self._now())
+        return max([told_at, *(each.since for each in down if each.since <= (status.acknowledged_at or NEVER))])
 
     def follow_healthy_traffic(self, service: str, at: float) -> None:
         """Apply a tick without failing requests. A return is watched for ten minutes, also without any canary."""
-        self.monitor(service).follow_joint(at)
+        monitor = self.monitor(service)
+        monitor.joint.take_failures(None)
+        monitor.follow_joint(at)
+
+    def follow_standing_errors(self, service: str, report: StandingReport, at: float) -> None:
+        """Apply a report of standing errors to a service's ticket."""
+        monitor = self.monitor(service)
+        self._active[service] = monitor
+        monitor.follow_standing_errors(report, self._routed_parts[service], at)
 
     def forget_traffic(self, service: str, at: float) -> None:
-        """End the alert about the traffic of a service that has been removed from the configuration."""
+        """End the alerts about the traffic of a service that has been removed from the configuration."""
         monitor = self.monitor(service)
-        if monitor.joint.alert:
-            monitor.close(monitor.joint.alert, NO_LONGER_WATCHED, at)
+        for alert in (monitor.joint.alert, monitor.standing.alert):
+            if alert:
+                monitor.close(alert, NO_LONGER_WATCHED, at)
+
+    def is_traffic_acknowledged(self, service: str) -> bool:
+        """Return whether somebody has acknowledged the latest page about a service's traffic."""
+        status = self._triage.alert(self.incident_of_traffic(service) or "", service)
+        return status is not None and status.is_announced and status.is_acknowledged
+
+    def muted_parts(self, service: str, at: float, parts: Collection[str]) -> set[str]:
+        """Return those of a service's parts that a mute of their own covers."""
+        return muted_parts(service, parts, self._triage.active_mutes(at), self._region)
 
     def incident_of_traffic(self, service: str) -> str | None:
         """Return the id of the incident that a service's failing traffic belongs to, if there is one."""
@@ -356,13 +394,16 @@ class ServiceAlerts:
         if alert is None:
             return []
         monitor = self.monitor(service)
-        failures = extent.total_failures(monitor, alert, self._now())
-        status = self._triage.alert(incident.id, service)
-        if status and alert.traffic and monitor.joint.worsening:
-            known_at = max(status.changed_at, status.acknowledged_at or NEVER)
-            failures += extent.lasting_returns(monitor, alert, failures, known_at, self._now())
-            failures += monitor.joint.worsening.as_failures()
+        down = extent.total_failures(monitor, alert, self._now())
+        failures = [failure for failure in down if not self._is_muted(service, failure.check)]
+        if alert is monitor.joint.alert:
+            failures += monitor.joint.coverage.as_failures()
         return failures
+
+    def _is_muted(self, service: str, check: str) -> bool:
+        scope = {"service": service, "endpoint": check}
+        mutes = [mute for mute in self._triage.active_mutes(self._now()) if "endpoint" in mute.scope]
+        return bool(ids_covering(mutes, scope, "page", ("read",), self._triage.expand_scope))
 
     def widely_failing_since(self, incident: Incident, service: str) -> float | None:
         """Return since when a service's alert in an incident has been wide enough to break other services, or None."""

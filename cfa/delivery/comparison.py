@@ -43,7 +43,7 @@ class Owed(Enum):
     """The alert is pending, muted or over, or it is not routed to this destination."""
     TICKET = auto()
     TICKET_FOR_EACH_CHANGE = auto()
-    """The alert is about a problem of fivenines itself that is news each time, such as a rejected reload."""
+    """Each change is news, as with a rejected reload, or with the daily figures of standing errors."""
     UPDATE_FOR_RETURN = auto()
     """The service fails again soon after its recovery, and has not yet failed for long enough to page."""
     PAGE = auto()

@@ -32,7 +32,8 @@ class Routes:
 
     * The log gets everything.
     * Without routes, a destination gets every incident of a severity that it accepts.
-    * With routes, it gets only those that a route sends to it.
+    * With routes, it gets only those that a route sends to it. A route for one check or part matches whenever
+      that one fails, whatever else does.
     * A page that matches no route goes to all destinations that accept pages, so that it is not lost. A destination
       that only escalations name is left out, and gets the page when its escalation is due.
     * If the news that a destination is broken would page only broken ones, the others get it like a page without a route.
@@ -163,11 +164,16 @@ class Routes:
         """Return those of the ``names`` to which the routes send the incident. The log is always kept."""
         if not self._routes:
             return names
-        matching = [route for route in self._routes if _matches(route, incident, severity, affected)]
-        if not matching and severity == "page":
-            return self._for_page_without_route(names)
-        # A ticket that matches no route goes only to the log.
-        routed = {name for route in matching for name in route.to}
+        routes = [route for route in self._routes if _takes(route, incident, severity)]
+        tables = _further_tables(incident, affected)
+        for_all, *for_each = (
+            [each for each in routes if _matches(each, scope, tables)] for scope in _scopes(incident, affected)
+        )
+        routed = {name for matching in (for_all, *for_each) for route in matching for name in route.to}
+        # One tenant's route must not swallow the page of another, which has none. A ticket without one goes to the log.
+        has_each_a_route = bool(for_all) or (bool(for_each) and all(for_each))
+        if severity == "page" and not has_each_a_route:
+            routed.update(self._for_page_without_route(names))
         return [name for name in names if name in routed or name == LOG_NAME]
 
     def _for_page_without_route(self, names: list[str]) -> list[str]:
@@ -188,7 +194,11 @@ class Routes:
         own_names = {alias for alias in self.accepting("ticket") if self.aliases[alias] == name}
         hours = []
         for route in self._routes:
-            if own_names.isdisjoint(route.to) or not _matches(route, incident, "ticket", affected):
+            if own_names.isdisjoint(route.to) or not _takes(route, incident, "ticket"):
+                continue
+            if not any(
+                _matches(route, scope, _further_tables(incident, affected)) for scope in _scopes(incident, affected)
+            ):
                 continue
             if not route.ticket_hours:
                 return []  # this route delivers it at any time
@@ -210,38 +220,45 @@ def _can_wait(incident: Incident) -> bool:
     return incident.trouble is None or incident.trouble in _TROUBLES_THAT_CAN_WAIT
 
 
-def _matches(route: Route, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> bool:
+def _takes(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool:
+    """Return whether a route is for this severity and category."""
     if route.severities and severity not in route.severities:
         return False
     # A fire drill (``is_test``) must reach the same people as a real page, so it takes the category of an outage.
     category = "availability" if incident.is_test else incident.category
-    if route.categories and category not in route.categories:
-        return False
-    scope = _scope(incident, affected)
+    return not route.categories or category in route.categories
+
+
+def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[str]) -> bool:
     for key, values in route.scope.items():
         if key not in scope:
             return False
         if "*" not in values and scope[key] not in values:
             return False
     # Despite its name, ``route.tables`` lists services as well as database tables.
-    return concerns(route.tables, incident, affected)
+    return _names_any(route.tables, [scope.get("table", ""), *further_tables])
 
 
 def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
-    """Return whether ``affected``, or else the whole incident, is about one of the named services or tables.
+    """Return whether ``affected``, or else the whole incident, is about one of the named services or tables."""
+    tables = [scope.get("table", "") for scope in _scopes(incident, affected)]
+    return _names_any(names, [*tables, *_further_tables(incident, affected)])
 
-    Empty ``names`` match everything. A scope gives its service under the key ``table`` too, so one lookup finds both.
-    """
-    if not names:
-        return True
-    tables = {_scope(incident, affected).get("table", "")}
+
+def _names_any(names: Sequence[str], tables: Collection[str]) -> bool:
+    """Return whether one of the tables, or its service, is named. Empty ``names`` match everything."""
+    # The table shop/checkout belongs to the service shop.
+    return not names or any(table in names or owner_of(table) in names for table in tables)
+
+
+def _further_tables(incident: Incident, affected: AffectedService | None) -> Collection[str]:
+    """Return everything that an incident affects, if it is routed as a whole."""
+    return () if affected else incident.blast_radius.tables
+
+
+def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[str, str]]:
+    """Return the scope that encloses all failures, and then that of each. A service is under the key ``table`` too."""
     if affected is None:
-        tables.update(incident.blast_radius.tables)  # everything that the incident affects
-    services = {owner_of(table) for table in tables}  # the table shop/checkout belongs to the service shop
-    return any(name in tables or name in services for name in names)
-
-
-def _scope(incident: Incident, affected: AffectedService | None) -> dict[str, str]:
-    if affected:
-        return with_table_alias({"service": affected.service, **affected.scope})
-    return with_table_alias(incident.scope)
+        return [with_table_alias(incident.scope)]
+    scopes = [affected.scope, *affected.failure_scopes]
+    return [with_table_alias({"service": affected.service, **scope}) for scope in scopes]

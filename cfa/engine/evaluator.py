@@ -159,7 +159,7 @@ class Evaluator(EvaluatorState):
         events = []
         for triaged in self.triage.incidents.values():
             incident = triaged.incident
-            # The detector for checks ends a removed service's alert by itself, and keeps the others of its incident.
+            # A removed service's monitor ends its alert by itself, and the others of its incident stay open.
             if incident.state == "closed" or incident.source is DetectorKind.CHECKS:
                 continue
             full_scope = self.scopes.expand(incident.scope)  # adds what contains it, such as an endpoint's service

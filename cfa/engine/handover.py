@@ -4,6 +4,7 @@ The two detectors know neither the alerts nor each other. What one of them needs
 The work for each service runs behind the fault barrier, so that an exception does not reach another service.
 """
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cfa.alerts.older_releases import without_paged_failures
@@ -66,13 +67,17 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
         resolved_at=alerts.traffic_resolved_at(service),
         # This only makes the downtime more exact, so a fault in it must not cost the page.
         totally_down=state.faults.run(f"service {service}", alerts.totally_down, service),
+        is_acknowledged=alerts.is_traffic_acknowledged(service),
+        muted_among=partial(alerts.muted_parts, service, at),
     )
     report = traffic.judge(service, known, at)
     if report is None:
         alerts.follow_healthy_traffic(service, at)
-        return
-    alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
-    traffic.mark_reported(service, report)
+    else:
+        alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
+        traffic.mark_reported(service, report)
+    if standing := traffic.standing_errors(service, at):
+        alerts.follow_standing_errors(service, standing, at)
 
 
 def _record_outages(state: EvaluatorState, traffic: "TrafficDetector") -> None:

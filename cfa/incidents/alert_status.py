@@ -97,6 +97,8 @@ class AlertStatus:
     """The checks whose failure at all addresses is no news. None until the alert has been announced."""
     worse_checks: tuple[str, ...] = ()
     """The checks that have made it worse, and of which people have had only an update."""
+    worse_at: Timestamp = NEVER
+    """When it last got worse."""
 
     @property
     def has_paged(self) -> bool:

@@ -23,6 +23,8 @@ class TotalFailure(NamedTuple):
     """Its latest success at any address."""
     has_lasted: bool
     """True if it has been down everywhere for the service's ``page_after``."""
+    seconds: float = 0.0
+    """For how long its probes have shown that."""
 
 
 class Suspect(NamedTuple):

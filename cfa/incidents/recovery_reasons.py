@@ -9,3 +9,5 @@ RECOVERY_REASONS = (RECOVERED, BLIP, LEARNED_LATE)
 
 A *blip* ended too soon to page. An outage that was *learned late* was over by the time that its results arrived.
 """
+STANDING_ERRORS = "standing_errors"
+"""The reason of the ticket for errors that do not page, and for the end of a page that moves there. It is no recovery."""

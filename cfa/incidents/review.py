@@ -103,7 +103,8 @@ class Review:
                 alert = alert.with_page(reason, self.at, failure)
 
         if alert.is_announced:
-            alert = follow_failures(alert, self.evidence.total_failures(self.incident, alert.service), self.at)
+            failures = self.evidence.total_failures(self.incident, alert.service)
+            alert = follow_failures(alert, failures, self.incident.returns_of(affected), self.at)
 
         # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment
         # of the page, and while a return has yet to page. Any later is too late, because a page cannot be taken back.

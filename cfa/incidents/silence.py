@@ -164,8 +164,18 @@ def ids_covering(
 def ids_covering_affected(
     mutes: Sequence[Mute], affected: AffectedService, severity: Severity, expand: ExpandScope
 ) -> list[str]:
-    """Return the ids of the mutes that cover one service in an incident about checks. A check counts as a read."""
-    return ids_covering(mutes, {"service": affected.service, **affected.scope}, severity, ("read",), expand)
+    """Return the ids of the mutes that cover one service in an incident, or that together cover each of its failures."""
+
+    def covering(scope: Mapping[str, str]) -> list[str]:
+        # A check counts as a read.
+        return ids_covering(mutes, {"service": affected.service, **scope}, severity, ("read",), expand)
+
+    if not mutes:
+        return []
+    if of_all := covering(affected.scope):
+        return of_all
+    of_each = [covering(scope) for scope in affected.failure_scopes]
+    return sorted({mute_id for ids in of_each for mute_id in ids}) if all(of_each) else []
 
 
 def patterns_in(key: str, value: str) -> list[str]:

@@ -24,6 +24,7 @@ from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.mute_reasons import mute_reason, unmute_reason
 from cfa.incidents.needs import Needs
+from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.review import Review
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_affected
 from cfa.incidents.source import DetectorKind
@@ -110,9 +111,9 @@ class Triage:
         # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
         # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
         # the changes itself by comparing each service's entry with what it last sent.
-        has_news = (
-            event.event == "updated" and event.reason != FIGURES and event.incident.source is not DetectorKind.CHECKS
-        )
+        # The ticket for standing errors has no such changes, and says itself when it has news.
+        is_compared = event.incident.source is DetectorKind.CHECKS and event.reason != STANDING_ERRORS
+        has_news = event.event == "updated" and event.reason != FIGURES and not is_compared
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
 

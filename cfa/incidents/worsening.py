@@ -1,8 +1,9 @@
-"""Decide whether an alert has got worse than its latest page said, and when that pages (pure).
+"""The rule for news: a failure that would page by itself pages, unless an open page covers it (pure).
 
-A page covers only what its reader could know. One failing zone must not hide three, nor the sitemap the checkout. So an
-alert gets *worse* when a check that the page did not report as *down everywhere*, at all of its addresses, has been so
-for the service's ``page_after``.
+A page covers only what its reader could know: what it reported, and what was only late to show. One failing zone must
+not hide three, nor the sitemap the checkout. So an alert gets *worse* when any other check has been *down everywhere*,
+at all of its addresses, for the service's ``page_after``. A failure that has recovered is no longer covered, and is news
+again once it has lasted for two minutes. :mod:`cfa.alerts.coverage` finds the news among the failures of traffic.
 
 * An acknowledged alert then pages at once, and loses its acknowledgement.
 * Any other gets an update. It pages two minutes after its latest page, unless somebody acknowledges it first. That page
@@ -14,16 +15,29 @@ from dataclasses import replace
 
 from cfa.incidents.alert_status import WORSE, AlertStatus, KnownFailure
 from cfa.incidents.evidence import TotalFailure
+from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.wire.flapping import RETURN_PAGE_SECONDS, RETURN_SECONDS, Returns
+from fivenines_core.wire.marks import NEVER
 
 CATCHING_UP_SECONDS = 120.0
 """A check that is probed less often may show a failure this long after the page for it."""
 PAGE_AGAIN_SECONDS = 120.0
 """The least time between a page that nobody has acknowledged, and the next that says that it has got worse."""
-FORGET_SECONDS = 600.0
-"""A check that has not been down everywhere for this long can make the alert worse again."""
 
 
-def follow_failures(alert: AlertStatus, failures: Sequence[TotalFailure], at: float) -> AlertStatus:
+def is_late_to_show(since: float, worked_at: float, paged_at: float) -> bool:
+    """Return whether something that has failed ``since`` a time may have done so at a page, and was only seen later."""
+    return worked_at <= paged_at and since <= paged_at + CATCHING_UP_SECONDS
+
+
+def has_lasted_as_return(since: float, seconds: float, recovered_at: float) -> bool:
+    """Return False for a failure that began soon after its own recovery, until it has lasted for two minutes."""
+    return seconds >= RETURN_PAGE_SECONDS or since - recovered_at > RETURN_SECONDS
+
+
+def follow_failures(
+    alert: AlertStatus, failures: Sequence[TotalFailure], returns: Returns | None, at: float
+) -> AlertStatus:
     """Return a firing alert, brought up to date with the checks that are down everywhere now."""
     # The alert has only just been announced, or comes from a release that did not keep track. Nothing is news then.
     if alert.known_failures is None:
@@ -31,12 +45,16 @@ def follow_failures(alert: AlertStatus, failures: Sequence[TotalFailure], at: fl
 
     down_checks = {failure.check for failure in failures}
     known = _still_known(alert.known_failures, down_checks, at)
-    known_checks = {each.check for each in known}
-    unknown = [failure for failure in failures if failure.check not in known_checks]
-    catching_up = [failure.check for failure in unknown if _is_catching_up(failure, alert)]
-    worse = [failure.check for failure in unknown if failure.has_lasted and failure.check not in catching_up]
-    known += [KnownFailure(check) for check in (*catching_up, *worse)]
-    alert = replace(alert, known_failures=tuple(known))
+    worse = []
+    for failure in failures:
+        earlier = known.get(failure.check)
+        recovered_at = earlier.ended_at if earlier else NEVER
+        if recovered_at is None or _is_covered(failure, recovered_at, alert, returns):
+            known[failure.check] = KnownFailure(failure.check)
+        elif failure.has_lasted and has_lasted_as_return(failure.since, failure.seconds, recovered_at):
+            known[failure.check] = KnownFailure(failure.check)
+            worse.append(failure.check)
+    alert = replace(alert, known_failures=tuple(known.values()), worse_at=at if worse else alert.worse_at)
 
     if alert.is_acknowledged:
         # Whoever acknowledged the alert after an update about worse checks knows of those.
@@ -57,21 +75,25 @@ def without_worsening(alert: AlertStatus) -> AlertStatus:
     return replace(alert, known_failures=known, worse_checks=())
 
 
-def _still_known(known: Sequence[KnownFailure], down_checks: set[str], at: float) -> list[KnownFailure]:
-    """Return the known failures with the time at which each has ended, without those that ended long ago."""
-    kept = []
+def _still_known(known: Sequence[KnownFailure], down_checks: set[str], at: float) -> dict[str, KnownFailure]:
+    """Return the known failures by check, each with the time at which it has ended, without those that ended long ago."""
+    kept = {}
     for each in known:
-        if each.check in down_checks:
-            kept.append(KnownFailure(each.check))
-        elif each.ended_at is None:
-            kept.append(KnownFailure(each.check, ended_at=at))
-        elif at - each.ended_at < FORGET_SECONDS:
-            kept.append(each)
+        if each.ended_at is None and each.check not in down_checks:
+            kept[each.check] = KnownFailure(each.check, ended_at=at)
+        elif each.ended_at is None or each.check in down_checks or at - each.ended_at <= RETURN_SECONDS:
+            kept[each.check] = each
     return kept
 
 
-def _is_catching_up(failure: TotalFailure, alert: AlertStatus) -> bool:
-    """Return whether a check may have been down everywhere at the alert's latest page, and was merely probed later."""
-    paged_at = alert.changed_at
-    has_worked_since = failure.worked_at > paged_at
-    return not has_worked_since and failure.since <= paged_at + CATCHING_UP_SECONDS
+def _is_covered(failure: TotalFailure, recovered_at: float, alert: AlertStatus, returns: Returns | None) -> bool:
+    """Return whether people know that a check is down, although it was not at the previous review."""
+    if is_late_to_show(failure.since, failure.worked_at, alert.changed_at):
+        return True
+    if recovered_at == NEVER:
+        return False
+    has_not_recovered = failure.since < recovered_at + RECOVERY_SECONDS
+    is_taken_again = failure.since <= (alert.acknowledged_at or NEVER)
+    # If it came back with the whole alert, the flapping rule pages for it.
+    is_flapping = returns is not None and failure.worked_at <= returns.since + RECOVERY_SECONDS
+    return has_not_recovered or is_taken_again or is_flapping

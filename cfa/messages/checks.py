@@ -15,7 +15,14 @@ from cfa.messages.description import (
     went_down_at,
 )
 from cfa.messages.message import Fact, ServiceRow
-from cfa.messages.traffic import first_step, outstanding_parts, traffic_facts, who_sees_it
+from cfa.messages.traffic import (
+    first_step,
+    how_much_fails,
+    how_requests_fail,
+    outstanding_parts,
+    traffic_facts,
+    who_sees_it,
+)
 from fivenines_core.model.formatting import duration, join_names, percent
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
@@ -119,7 +126,9 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     since = situation.since_time(began)
     if len(failing) == 1 and (traffic := failing[0].only_traffic):
         again = " again" if failing[0].returns else ""
-        return f"Failing{again} {since}. {who_sees_it(traffic)}."
+        # The alert may have begun with a tenant that is muted, or has recovered.
+        since = situation.since_time(max(began, traffic.since))
+        return f"Failing{again} {since}: {how_much_fails(traffic)}. Seen by {who_sees_it(traffic)}."
     partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):
         return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
@@ -254,7 +263,7 @@ def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> 
             yield Fact("Seen by", "checks")
         return
     if affected.checks:
-        yield Fact("Traffic", who_sees_it(affected.traffic))
+        yield Fact("Traffic", f"{how_requests_fail(affected.traffic)}, seen by {who_sees_it(affected.traffic)}")
     yield from traffic_facts(affected.traffic)
 
 

@@ -5,6 +5,8 @@ from dataclasses import replace
 
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import REMINDER, Change, Notification
+from cfa.incidents.recovery_reasons import STANDING_ERRORS
+from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
@@ -14,11 +16,18 @@ from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, M
 from cfa.messages.titles import describe
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import one_line, shorten
+from fivenines_core.wire.incident import LEARNED_LATE
 
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length."""
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
+_CLOSING_LABELS: dict[str | None, str] = {
+    LEARNED_LATE: "TICKET",
+    NO_RECENT_RESULTS: "CLOSED",
+    STANDING_ERRORS: "CLOSED",
+}
+"""The word that people read instead of RESOLVED, by the reason for an incident's end."""
 
 
 def heading(notification: Notification) -> str:
@@ -116,7 +125,7 @@ def _acknowledgements(situation: Situation) -> str:
 
 def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:
     incident, ending = situation.incident, describe_ending(situation, description)
-    label = "MERGED" if incident.folded_into else "TICKET" if incident.closed_reason == "learned_late" else "RESOLVED"
+    label = "MERGED" if incident.folded_into else _CLOSING_LABELS.get(incident.closed_reason, "RESOLVED")
     message = Message(
         heading=f"TEST {label}" if incident.is_test else label,
         title=ending.title,

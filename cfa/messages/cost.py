@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator, Sequence
 
-from cfa.messages.description import Description, Situation
+from cfa.messages.description import MAX_NAME_CHARS, Description, Situation
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import budget_percent, duration
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.incident import AffectedService
 
 
@@ -39,9 +40,22 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
     lasted = situation.at - (worst.since or 0.0)
     if lasted < seconds <= lasted + 1:
         seconds = lasted
-    text = f"down {duration(seconds) if seconds >= 1 else 'under 1 s'}"
-    if any("maintenance" in entry.reason for entry in incident.timeline):  # which may be excluded from the budget
+    has_planned_work = any("maintenance" in entry.reason for entry in incident.timeline)  # which may be excluded
+    allowance = 0.0 if has_planned_work else allowed(worst)
+    parts = worst.traffic.worst_parts if worst.traffic else ()
+    part = max(parts, key=lambda each: each.downtime_seconds or 0.0, default=None)
+    if part and part.downtime_seconds and part.downtime_seconds > seconds + 1:
+        # A dead tenant costs a large service next to nothing, which must not send its engineer back to sleep.
+        text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
+        text += f" of its {duration(allowance)}" if allowance else ""
+        text += f"; the service {_seconds(seconds)}"
+    else:
+        text = f"down {_seconds(seconds)}"
+        text += f"; 30 days allow {duration(allowance)}" if allowance else ""
+    if has_planned_work:
         text += ", including any planned work"
-    elif allowed(worst):
-        text += f"; 30 days allow {duration(allowed(worst))}"
     return f"{situation.names([worst.service])} {text}" if len(incident.affected) > 1 else text
+
+
+def _seconds(seconds: float) -> str:
+    return duration(seconds) if seconds >= 1 else "under 1 s"

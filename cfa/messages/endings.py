@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
 from cfa.incidents.incident import CENTRE_CUT_OFF
+from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation, latest_start, went_down_at
 from fivenines_core.model.formatting import duration
@@ -61,6 +62,9 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
     if incident.closed_reason == LOCATION_REMOVED:
         lead = f"It began at {began}. Nothing is probed from there any more."
         return Ending(f"{subject}: removed after {lasted}", lead, ("check that other locations run its checks",))
+    if incident.closed_reason == STANDING_ERRORS:
+        lead = f"It began at {began}, and goes on. It has moved to the ticket for standing errors."
+        return Ending(f"{subject}: not fixed after {lasted}", lead, ("follow that ticket",))
     if incident.closed_reason in _MEASURED:
         return _describe_recovery(situation, description)
     by = next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
@@ -76,12 +80,15 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     ended = situation.time(ended_at)
     seconds = incident.duration_seconds or 0.0
     has_flapped = bool(incident.affected) and all(each.returns and each.returns.count > 1 for each in incident.affected)
+    down_at = went_down_at(incident.affected)
+    # Failed requests are downtime before the checks go down, too.
+    have_requests_failed = any(each.traffic for each in incident.affected)
     if has_flapped:
         # The services worked for a part of the incident, so its whole length would overstate the outage.
         latest_at = min(latest_start(each, incident) for each in incident.affected)
         seconds = max(0.0, ended_at - latest_at)
         lead = f"It was last down from {situation.time(latest_at)} to {ended}. The first failure was at {began}."
-    elif down_at := went_down_at(incident.affected):
+    elif down_at and not have_requests_failed:
         seconds = max(0.0, ended_at - down_at)
         lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
     else:

@@ -12,6 +12,7 @@ from cfa.messages.jobs import describe_job
 from cfa.messages.locations import describe_locations
 from cfa.messages.message import Fact
 from cfa.messages.store import describe_store
+from cfa.messages.traffic import describe_standing_errors
 from cfa.messages.troubles import describe_trouble
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import are_only_checks
@@ -32,6 +33,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
     (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),
     (lambda incident: incident.source is DetectorKind.JOB, describe_job),
+    (lambda incident: incident.is_about_standing_errors, describe_standing_errors),
     (lambda incident: incident.source is DetectorKind.CHECKS, describe_checks),
     (lambda incident: incident.source is DetectorKind.COUNTERS and incident.evidence.failures, describe_counters),
     (lambda incident: are_only_checks(incident.blast_radius.operations), describe_checks),

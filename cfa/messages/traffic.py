@@ -1,50 +1,101 @@
-"""Say who sees a service's real requests fail, and where to look first (pure)."""
+"""Say whose real requests fail, who sees that, and where to look first (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from cfa.messages.description import MAX_NAME_CHARS
+from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation
 from cfa.messages.message import Fact
-from fivenines_core.model.formatting import failed_percent, join_names
+from fivenines_core.model.formatting import budget_percent, failed_percent, join_names
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten
-from fivenines_core.wire.traffic import ALL_SOURCES, OTHER, FailingTraffic
+from fivenines_core.wire.traffic import ALL_SOURCES, OTHER, FailedShare, FailingTraffic
 
-STANDS_OUT_FACTOR = 1.1
-"""Parts are named if the worst has this many times the failed share of the whole."""
+STANDS_OUT_FACTOR = 1.25
+"""Shares that differ by less than this factor are about alike."""
+DOWN_SHARE = 0.9
+"""A part is called down from this share on."""
 REQUESTS_FAIL = "requests_fail"
 """The failure reason of a service whose checks do not fail."""
+_DAY_SECONDS = 86_400
 
 
 def how_requests_fail(traffic: FailingTraffic) -> str:
-    """Return a text such as ``20 % of requests fail``, or ``100 % of requests fail for tenant elm``."""
+    """Return a text such as ``20 % of requests fail``, or ``tenants elm and birch are down``."""
     if traffic.lone_client:
         return f"requests fail for the client {shorten(traffic.lone_client, MAX_NAME_CHARS)}"
-    for part in traffic.worst_parts:
-        if part.name == traffic.only_part:
-            return f"{failed_percent(part.share)} of requests fail for {_named(traffic, part.name)}"
-    return f"{failed_percent(traffic.share)} of requests fail"
+    parts = _only_parts(traffic)
+    names = named_parts(traffic, [part.name for part in parts], traffic.part_count)
+    if traffic.is_standing:
+        return f"standing errors for {names}" if parts else "standing errors"
+    if not parts:
+        return f"{failed_percent(traffic.share)} of requests fail"
+    if traffic.lowest_part_share >= DOWN_SHARE:
+        verb = "is" if len(parts) == 1 and parts[0].name != OTHER else "are"
+        return f"{names} {verb} down"
+    return f"{_share_of_parts(traffic)} of requests fail for {names}"
+
+
+def named_parts(traffic: FailingTraffic, names: Sequence[str], count: int = 0) -> str:
+    """Return a text such as ``tenants birch and elm``, or ``12 tenants`` if the ``count`` of them all is high."""
+    label = _label(traffic)
+    count = max(count, len(names))
+    if count > min(MAX_NAMES, len(names)):
+        return f"{count:,} {plural_label(label)}"
+    if list(names) == [OTHER]:
+        return f"the {plural_label(label)} counted as “{OTHER}”"
+    shortened = [shorten(name, MAX_NAME_CHARS) for name in sorted(names)]
+    return f"{label if count == 1 else plural_label(label)} {join_names(shortened)}"
+
+
+def _only_parts(traffic: FailingTraffic) -> Sequence[FailedShare]:
+    """Return the worst of the parts to which a failure is limited."""
+    if traffic.only_part:
+        return [part for part in traffic.worst_parts if part.name == traffic.only_part]
+    is_limited = traffic.is_limited_to_parts or traffic.is_standing
+    return traffic.worst_parts if is_limited and traffic.part_count else ()
+
+
+def _share_of_parts(traffic: FailingTraffic) -> str:
+    highest = failed_percent(_only_parts(traffic)[0].share)
+    are_alike = traffic.only_part or failed_percent(traffic.lowest_part_share) == highest
+    return highest if are_alike else f"up to {highest}"
+
+
+def how_much_fails(traffic: FailingTraffic) -> str:
+    """Return a text such as ``100 % of their requests, 1.3 % of all; mostly HTTP 503``."""
+    text = f"{failed_percent(traffic.share)} of all requests"
+    if parts := _only_parts(traffic):
+        whose = "its" if len(parts) == 1 and parts[0].name != OTHER else "their"
+        text = f"{_share_of_parts(traffic)} of {whose} requests, {failed_percent(traffic.share)} of all"
+    return f"{text}; mostly {traffic.status}" if traffic.status else text
 
 
 def who_sees_it(traffic: FailingTraffic) -> str:
-    """Return a text such as ``20 % of all requests fail at the clients; servers and checks see nothing``."""
-    first, *others = sorted(traffic.sources, key=lambda source: ALL_SOURCES.index(source.name))
-    text = f"{failed_percent(first.share)} of all requests fail at the {first.name}"
-    for other in others:
-        text += f" and {failed_percent(other.share)} at the {other.name}"
+    """Return a text such as ``clients; servers and checks see nothing``. Sources that disagree have their shares."""
+    sources = sorted(traffic.sources, key=lambda source: ALL_SOURCES.index(source.name))
+    names = [source.name for source in sources]
+    if traffic.share > STANDS_OUT_FACTOR * traffic.sources[-1].share:
+        names = [f"{source.name} ({failed_percent(source.share)})" for source in sources]
+    text = join_names(names)
     if traffic.healthy_sources:
         text += f"; {join_names(traffic.healthy_sources)} see nothing"
     return text
 
 
 def outstanding_parts(traffic: FailingTraffic) -> str:
-    """Return a text such as ``elm 100 %, birch 40 %``. It is empty if only one part fails, or all fail alike."""
+    """Return a text such as ``elm 100 %, birch 40 %``. It is empty if the title says as much, or all fail alike."""
     if not traffic.worst_parts or traffic.only_part:
         return ""
-    if traffic.worst_parts[0].share < STANDS_OUT_FACTOR * traffic.sources[-1].share:
-        return ""
-    return ", ".join(
-        f"{shorten(part.name, MAX_NAME_CHARS)} {failed_percent(part.share)}" for part in traffic.worst_parts
-    )
+    if _only_parts(traffic):
+        is_news = traffic.part_count > MAX_NAMES or traffic.lowest_part_share < DOWN_SHARE
+    else:
+        is_news = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * traffic.sources[-1].share
+    return ", ".join(map(_with_share, traffic.worst_parts)) if is_news else ""
+
+
+def _with_share(part: FailedShare) -> str:
+    text = f"{shorten(part.name, MAX_NAME_CHARS)} {failed_percent(part.share)}"
+    return f"{text} ({part.failures:,} requests)" if part.failures else text
 
 
 def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
@@ -54,10 +105,10 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
         places.append(f"version {traffic.version}")
     if places:
         yield Fact("Concentrated in", ", ".join(places))
-    if traffic.worst_parts and not traffic.only_part:
-        yield Fact(f"Worst by {_label(traffic)}", outstanding_parts(traffic) or "all about alike")
+    if worst := outstanding_parts(traffic):
+        yield Fact(f"Worst by {_label(traffic)}", worst)
     if traffic.further_parts:
-        names = [_named(traffic, name) for name in traffic.further_parts]
+        names = [shorten(name, MAX_NAME_CHARS) for name in traffic.further_parts]
         yield Fact("Failed later", ", then ".join(names))
 
 
@@ -75,13 +126,34 @@ def first_step(traffic: FailingTraffic) -> str:
         return f"check its log; these requests name no {_label(traffic)}, or one beyond parts_max"
     if traffic.only_part:
         return f"check the log for this {_label(traffic)}, and the last deployment"
+    if _only_parts(traffic):
+        return "check what they have in common"
     return "check its log and its last deployment"
 
 
-def _named(traffic: FailingTraffic, part: str) -> str:
-    if part == OTHER:
-        return f"the {plural_label(_label(traffic))} counted as “{OTHER}”"
-    return f"{_label(traffic)} {shorten(part, MAX_NAME_CHARS)}"
+def describe_standing_errors(situation: Situation) -> Description:
+    """Describe the ticket for errors that spend the budget without paging."""
+    (affected,) = situation.incident.affected
+    traffic = affected.traffic
+    assert traffic is not None
+    name = situation.names([affected.service])
+    facts = []
+    if traffic.worst_parts:
+        facts.append(Fact(f"Worst by {_label(traffic)}", ", ".join(map(_with_share, traffic.worst_parts))))
+    service = situation.inventory.services.get(affected.service)
+    if service and service.objective < 1:
+        spent_daily = traffic.share * _DAY_SECONDS / ((1 - service.objective) * BUDGET_SECONDS)
+        facts.append(Fact("Cost", f"{budget_percent(spent_daily)} of the 30-day error budget a day, at this rate"))
+    counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
+    return Description(
+        subject=name,
+        title=f"{name}: {how_requests_fail(traffic)}",
+        lead=f"Outside outages, {counts} failed within a day. These errors page nobody.",
+        services=(affected.service,),
+        facts=tuple(facts),
+        steps=("look for these errors in its log",),
+        recovery="standing errors gone",
+    )
 
 
 def _label(traffic: FailingTraffic) -> str:

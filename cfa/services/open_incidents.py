@@ -43,8 +43,11 @@ def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[st
 
 
 def is_note(incident: Incident) -> bool:
-    """Return whether the services work despite the incident: it is about a certificate, few locations or a lone client."""
-    if incident.reason == CertificateExpiryDetector.reason:
+    """Return whether the services work despite the incident.
+
+    It is then about a certificate, standing errors, few locations or a lone client.
+    """
+    if incident.reason == CertificateExpiryDetector.reason or incident.is_about_standing_errors:
         return True
     if incident.source is not DetectorKind.CHECKS:
         return False

@@ -31,11 +31,13 @@ def clear_ratio(failure_ratio: float) -> float:
 
 
 def shows_recovery(failures: int, attempts: int, failure_ratio: float) -> bool:
-    """Return whether there are too few failures for the table still to be failing at the ratio p_clear.
+    """Return whether there are too few failures for the table still to be failing at the ratio p_clear."""
+    return rules_out(failures, attempts, clear_ratio(failure_ratio))
 
-    That is the case if the Poisson probability of so few failures, at that ratio, is at most ``CLEAR_CONFIDENCE``.
-    """
-    mean = attempts * clear_ratio(failure_ratio)
+
+def rules_out(failures: int, attempts: int, ratio: float) -> bool:
+    """Return whether the Poisson probability of so few failures, at this ratio, is at most ``CLEAR_CONFIDENCE``."""
+    mean = attempts * ratio
     if failures >= mean:
         return False
     first = exp(max(-700.0, failures * log(mean) - mean - lgamma(failures + 1)))

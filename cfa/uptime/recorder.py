@@ -7,7 +7,6 @@ import msgspec
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
-from cfa.uptime.charged_once import Measurement
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -112,14 +111,14 @@ class UptimeRecorder:
                 piece_id = f"{late.id} {missing[0].start}"
                 self.record_outage(msgspec.structs.replace(late, id=piece_id, stretches=missing, incident=incident))
 
-    def measurements_of(self, service: str, incident: str, since: float) -> list[Measurement]:
-        """Return a service's downtime in an incident, without the outages that ended before ``since``."""
+    def outages_in(self, service: str, incident: str, since: float) -> list[RecordedOutage]:
+        """Return a service's outages in an incident that count for its uptime, without those that ended before ``since``."""
         names = self._inventory.renames.all_names(service)
         outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
         own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
         settings = self._inventory.services.get(service)
         sources = settings.uptime_from if settings else ALL_SOURCES
-        return [outage.measurement for outage in own if outage.source in sources]
+        return [outage for outage in own if outage.source in sources]
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

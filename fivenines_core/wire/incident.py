@@ -184,7 +184,8 @@ class AffectedService:
     ``unwatched_seconds`` is the time in its latest outage for which there are no results, and which is no downtime.
     ``blip_seconds`` is the downtime of earlier blips, if they made it page before its ``page_after`` was over.
     ``worsening`` is the latest check to go down everywhere, if the outage began smaller.
-    ``traffic`` is set if its servers or clients count failures. If only they do, it has no ``checks``.
+    ``traffic`` is set if its servers or clients count failures. If only they do, it has no ``checks``. ``failing``
+    then has the scope of each failure, without the muted parts unless nothing else fails.
     """
 
     service: ServiceName
@@ -216,7 +217,14 @@ class AffectedService:
     blip_seconds: float = 0.0
     worsening: Worsening | None = None
     traffic: FailingTraffic | None = None
+    failing: tuple[Scope, ...] = ()
     acknowledged_by: str | None = None
+
+    @property
+    def failure_scopes(self) -> list[Scope]:
+        """The scope of each check and each part that fails, and that of the service if it fails as a whole."""
+        of_checks = [self.scope | {"endpoint": check} for check in self.checks]
+        return list(self.failing) or of_checks or [self.scope]
 
     @property
     def only_traffic(self) -> FailingTraffic | None:

@@ -27,11 +27,15 @@ class FailedShare:
 
     name: str
     share: float
+    failures: int | None = None
+    """The number of a part's standing errors."""
+    downtime_seconds: float | None = None
+    """What the incident has cost a part so far."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailingTraffic:
-    """A service's failure, as its servers and clients count it. The shares are those of its latest minute."""
+    """A service's failure, as its servers and clients count it. A share counts from its start, or since it changed."""
 
     since: Timestamp
     sources: tuple[FailedShare, ...]
@@ -41,9 +45,14 @@ class FailingTraffic:
     failures: int = 0
     requests: int = 0
     """The requests since it began, by the count of the worst source."""
+    status: str = ""
+    """The commonest status of the failed requests, such as ``HTTP 503``, if a source has statuses."""
     part_label: str = ""
     """What the service's parts are, such as ``tenant``."""
     worst_parts: tuple[FailedShare, ...] = ()
+    part_count: int = 0
+    lowest_part_share: float = 0.0
+    """The number of the parts to which it is limited, and the failed share of the mildest."""
     only_part: str | None = None
     """The part to which the failure is limited, if there is one."""
     is_limited_to_parts: bool = False
@@ -55,6 +64,8 @@ class FailingTraffic:
     """The zone and the software version of the servers that count nearly all failures, while others work."""
     lone_client: str | None = None
     """A small client that fails while the other clients and the servers do not."""
+    is_standing: bool = False
+    """True for the standing errors of the last day, which page nobody."""
 
     @property
     def share(self) -> float:

@@ -1,9 +1,14 @@
 """Find failures in the real requests of services.
 
-A *source* is a service's servers or its clients. A *part* is one of its tenants or routes, and all parts together are
-tested once more as the *whole*. A *count* is the increase of a counter between two of its samples, so its requests
-were made at unknown moments in the time that it *covers*. The counts are judged once in each *tick* of ten seconds.
+A *source* is a service's servers or its clients. A *part* is one of its tenants or routes. A *count* is the increase of
+a counter between two of its samples, so its requests were made at unknown moments in the time that it *covers*. The
+counts are judged once in each *tick* of ten seconds.
 
-``detector`` hands the counts to a ``service``, which has a ``source`` for each source, which has a ``part`` for each
-part. No incident is opened here: :mod:`cfa.alerts.joint` joins the findings with those of the checks.
+A *subject* is a part, or the service as a *whole*, as one source counts it. A failed request belongs to at most one
+subject's failure: a part that fails by itself is taken out of the whole, and a part that only fails like the others has
+no failure of its own.
+
+``detector`` hands the counts to a ``service``, which has a ``source`` for each source. That keeps their ``history``, in
+which ``search`` applies the ``paging_rule``, and follows each ``failure`` to its end. What does not page is left to
+``standing``. No incident is opened here: :mod:`cfa.alerts.joint` joins the findings with those of the checks.
 """

@@ -1,147 +1,140 @@
 """Say who sees a service's failing traffic, how much of it fails, and where (pure)."""
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from cfa.detectors.traffic.report import WHOLE
+import numpy as np
+
+from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.report import MAX_WORST_PARTS, WHOLE, TrafficFailure
 from cfa.detectors.traffic.source import SourceTraffic
-from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
-from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
-MAX_WORST_PARTS = 3
-MIN_UNEXPLAINED_SHARE = 0.03
-"""If one source sees this much more of all requests fail, the failure is not limited to the other's parts."""
-MIN_FAILURES_TO_COMPARE = 10
-"""With fewer failures of late, chance would decide at each tick whether the other source sees them too."""
 MIN_MISSING_FAILURES = 5
 """A source is called healthy only if it would have counted this many failures at the worst source's share."""
+MIN_FAILURES_TO_NAME = 10
 
 Sources = Mapping[TrafficSource, SourceTraffic]
 
 
-def failing_parts(source: SourceTraffic) -> set[str]:
-    """Return the parts to which a source's failure is limited, or just ``WHOLE`` if it is not limited to any."""
-    failures = source.failures
-    named = failures.keys() - {WHOLE}
-    # A mild failure of one tenant must not make a silenced tenant's page into a page for the service.
-    paging = {name for name in named if failures[name].severity == "page"}
-    fails_elsewhere_too = WHOLE in failures and source.places.fails_beyond(paging or named)
-    # Small tenants take long to prove their failure, even if they are hit as hard as a large one.
-    is_general = fails_elsewhere_too or source.places.do_others_fail_alike(paging or named)
-    if not named or is_general or (len(paging or named) > 1 and source.places.are_nearly_all(named)):
-        return {WHOLE}
-    return paging or named
-
-
-def describe(sources: Sources, labels: Mapping[TrafficSource, str], lone_client: str | None) -> FailingTraffic:
-    """Describe the open failures. ``labels`` says what each source's parts are, such as ``tenant``."""
-    failing = {name: source for name, source in sources.items() if source.failures}
-    shares = {name: _share_of(source) for name, source in failing.items()}
+def describe(
+    failures: Sequence[TrafficFailure],
+    sources: Sources,
+    tables: Mapping[TrafficSource, CountTable],
+    lone_client: str | None,
+) -> FailingTraffic:
+    """Describe the open failures. ``tables`` has the counts of their sources."""
+    shown = _most_relevant(failures)
+    shares: dict[TrafficSource, float] = {}
+    for failure in shown:
+        shares[failure.source] = min(1.0, shares.get(failure.source, 0.0) + failure.share_of_all)
     worst_name = max(shares, key=lambda name: shares[name])
-    worst = failing[worst_name]
-    worst_share = shares[worst_name]
+    main = max((each for each in shown if each.source == worst_name), key=lambda each: each.share_of_all)
+    # A balancer may know no zones, so the servers supply those if they see the same failure.
+    do_servers_agree = shares.get("servers", 0.0) * SAME_FAULT_FACTOR >= shares[worst_name]
+    servers = sources["servers"] if do_servers_agree and "servers" in shares else None
 
-    # The other source may see the failure too, although its own test has not proved that yet.
     healthy = []
-    compared = _latest(worst)
-    if compared.bad < MIN_FAILURES_TO_COMPARE:
-        compared = _counted(worst)
-    for name in sorted(sources.keys() - failing.keys()):
-        requests, failures = sources[name].counts.between(compared.since, compared.until)
-        expected = worst_share * requests
-        if failures >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
-            shares[name] = failures / requests
-        elif expected >= MIN_MISSING_FAILURES and _has_counted_since(sources[name], worst):
+    for name in sorted(sources.keys() - shares.keys()):
+        share = _share_at(sources[name], main)
+        if share:
+            shares[name] = share
+        elif share is not None:
             healthy.append(name)
 
-    # A balancer may know neither tenants nor zones, so the servers supply those if they see the same failure.
-    alike = [name for name in failing if shares[name] * SAME_FAULT_FACTOR >= worst_share]
-    by_part = next((name for name in (worst_name, *alike) if labels.get(name)), worst_name)
-    with_same_label = [source for name, source in failing.items() if labels.get(name) == labels.get(by_part)]
-    parts = {part for source in with_same_label for part in failing_parts(source)}
-    if _fails_beyond(worst, shares[by_part]) and labels.get(worst_name) != labels.get(by_part):
-        parts.add(WHOLE)
-    servers = failing["servers"].places if "servers" in alike else None
-    counted = _counted(worst)
+    echoed = {part for failure in shown for part in failure.echo_of}
+    of_parts = [each for each in shown if each.part != WHOLE] or [each for each in failures if each.part in echoed]
+    label, parts = _failing_parts(of_parts, sources)
+    general = [failure for failure in shown if failure.is_general]
+    is_limited = bool(parts) and not general
+    divided = next((failure for failure in general if sources[failure.source].part_label != ""), None)
+    if divided and not parts:
+        label = sources[divided.source].part_label or ""
+        parts = _parts_with_most_failures(divided, sources[divided.source], tables[divided.source])
+
+    counted = [sources[worst_name].failures[each.part].counted for each in shown if each.source == worst_name]
     return FailingTraffic(
-        since=min(source.failing.first_failure_at for source in failing.values()),
-        sources=_worst_first(shares),
+        since=min(failure.traced_to for failure in shown),
+        sources=tuple(_worst_first(FailedShare(name, share) for name, share in shares.items())),
         healthy_sources=tuple(healthy),
-        failures=counted.bad,
-        requests=counted.requests,
-        part_label=labels.get(by_part, ""),
-        worst_parts=_worst_parts(failing[by_part]),
-        only_part=min(parts) if len(parts) == 1 and WHOLE not in parts else None,
-        # A dominant tenant's failure pages as the whole service's, but the small ones may work.
-        is_limited_to_parts=WHOLE not in parts or failing[by_part].places.spares_a_part(),
+        failures=sum(each.bad for each in counted),
+        requests=sum(each.requests for each in counted),
+        status=_commonest_status(shown, sources),
+        part_label=label or next((source.part_label for source in sources.values() if source.part_label), ""),
+        worst_parts=tuple(parts[:MAX_WORST_PARTS]),
+        part_count=len(parts) if is_limited else 0,
+        lowest_part_share=parts[-1].share if is_limited else 0.0,
+        only_part=parts[0].name if is_limited and len(parts) == 1 else None,
+        is_limited_to_parts=is_limited,
         zone=servers.concentration("zone") if servers else None,
         version=servers.concentration("version") if servers else None,
         lone_client=lone_client,
     )
 
 
-def is_general_failure(sources: Sources) -> bool:
-    """Return whether the service fails as a whole, and the failures of single parts do not explain that."""
-    general = []
-    explained_shares = []
-    for source in sources.values():
-        if not source.failures:
-            continue
-        if WHOLE in failing_parts(source) and not source.places.spares_a_part():
-            general.append(source)
-        else:
-            explained_shares.append(_share_of(source))
-    if not explained_shares:
-        return bool(general)
-    # A balancer that knows no tenants also counts a single tenant's failures as those of the whole.
-    return any(_fails_beyond(source, max(explained_shares)) for source in general)
+def _most_relevant(failures: Sequence[TrafficFailure]) -> Sequence[TrafficFailure]:
+    """Return the failures that a message is about. Each preference applies only if it leaves one."""
+    preferences: tuple[Callable[[TrafficFailure], bool], ...] = (
+        lambda failure: failure.is_due,
+        lambda failure: not failure.is_muted,
+        lambda failure: not failure.is_stale,
+        lambda failure: failure.is_failing and not failure.end_reason,
+        # The whole still includes the parts that are only suspected.
+        lambda failure: failure.is_due or failure.part == WHOLE,
+    )
+    for is_preferred in preferences:
+        failures = [failure for failure in failures if is_preferred(failure)] or failures
+    return failures
 
 
-def _fails_beyond(source: SourceTraffic, explained_share: float) -> bool:
-    """Return whether a source keeps counting clearly more failures than another's failing parts explain."""
-    whole = source.failures.get(WHOLE)
-    if whole is None or whole.severity != "page":
-        return False
-    return whole.held_share - explained_share >= MIN_UNEXPLAINED_SHARE
+def _share_at(source: SourceTraffic, seen: TrafficFailure) -> float | None:
+    """Return the share that another source counts of a failure: zero if it sees nothing, and None if it cannot tell."""
+    history = source.subjects.history
+    if history.until < seen.began_by:
+        return None
+    table = history.table()
+    everything = table.together().between(*seen.shown_time)
+    if seen.part in history.columns:
+        failed = table.select(history.columns[seen.part]).between(*seen.shown_time).failed
+    else:
+        failed = table.together(source.subjects.in_whole(table)).between(*seen.shown_time).failed
+    expected = seen.share_of_all * everything.requests
+    if failed >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
+        return float(failed / everything.requests)
+    return 0.0 if expected >= MIN_MISSING_FAILURES and not source.has_failures else None
 
 
-def _has_counted_since(source: SourceTraffic, failing: SourceTraffic) -> bool:
-    """Return whether a source has a count from a time at which another's failure had surely begun."""
-    _, began_by = failing.failing.first_failing
-    return any(count.until >= began_by for count in source.counts.counts)
+def _failing_parts(failures: Sequence[TrafficFailure], sources: Sources) -> tuple[str, list[FailedShare]]:
+    """Return what the failing parts are, and their shares. Servers may count by route, and clients by tenant."""
+    if not failures:
+        return "", []
+    worst_first = sorted(failures, key=lambda failure: (-round(failure.share, 2), -failure.share_of_all))
+    label = sources[worst_first[0].source].part_label
+    parts: dict[str, FailedShare] = {}
+    for failure in worst_first:
+        if sources[failure.source].part_label == label:
+            parts.setdefault(failure.part, FailedShare(failure.part, failure.share))
+    return label or "", list(parts.values())
 
 
-def _latest(source: SourceTraffic) -> Tally:
-    return max((failure.latest for failure in source.failures.values()), key=lambda tally: tally.bad)
+def _parts_with_most_failures(general: TrafficFailure, source: SourceTraffic, table: CountTable) -> list[FailedShare]:
+    """Return the parts that a general failure has hit most often. The highest shares would be those of chance."""
+    sums = table.between(*general.shown_time)
+    history = source.subjects.history
+    failed = np.where(source.subjects.in_whole(table) & ~history.mask([UNSPLIT]), sums.failed, 0)
+    names = list(history.columns)
+    columns = [each for each in np.argsort(-failed)[:MAX_WORST_PARTS].tolist() if failed[each] >= MIN_FAILURES_TO_NAME]
+    return _worst_first(FailedShare(names[column], float(sums.share[column])) for column in columns)
 
 
-def _counted(source: SourceTraffic) -> Tally:
-    """Return the requests of the whole since it began to fail, or else those of the failing parts."""
-    failures = source.failures
-    if WHOLE in failures:
-        return failures[WHOLE].counted
-    return total(failure.counted for failure in failures.values())
+def _commonest_status(failures: Sequence[TrafficFailure], sources: Sources) -> str:
+    statuses = Counter[str]()
+    for failure in failures:
+        statuses.update(sources[failure.source].failures[failure.part].statuses)
+    return max(statuses, key=lambda status: statuses[status], default="")
 
 
-def _share_of(source: SourceTraffic) -> float:
-    """Return the failed share of all the service's requests, of late."""
-    if whole := source.failures.get(WHOLE):
-        return whole.latest.share
-    latest = _latest(source)
-    requests, failures = source.counts.between(latest.since, latest.until)
-    return failures / requests if requests else latest.share
-
-
-def _worst_parts(source: SourceTraffic) -> tuple[FailedShare, ...]:
-    named = {name: failure for name, failure in source.failures.items() if name != WHOLE}
-    # A tenant that has given up has not recovered, but it has no share in what fails now.
-    latest = source.places.parts_with_failures()
-    still_failing = {name: failure for name, failure in named.items() if failure.is_failing and name in latest}
-    shares = {name: failure.latest.share for name, failure in (still_failing or named).items()}
-    return _worst_first(shares)[:MAX_WORST_PARTS]
-
-
-def _worst_first(shares: Mapping[str, float] | Mapping[TrafficSource, float]) -> tuple[FailedShare, ...]:
-    each = [FailedShare(name, share) for name, share in shares.items()]
-    return tuple(sorted(each, key=lambda failed: (-failed.share, failed.name)))
+def _worst_first(shares: Iterable[FailedShare]) -> list[FailedShare]:
+    return sorted(shares, key=lambda failed: (-failed.share, failed.name))

@@ -1,6 +1,6 @@
 """Pass the counts of each service to its traffic, and return what it finds at each tick (pure).
 
-Each service has its own test and its own fault barrier, so nothing about one delays the page of another.
+Each service has its own counts and its own fault barrier, so nothing about one delays the page of another.
 """
 
 from dataclasses import replace
@@ -10,9 +10,10 @@ from typing import Any, NamedTuple
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
-from cfa.detectors.traffic.report import WHOLE, KnownOfService, TrafficReport
+from cfa.detectors.traffic.report import KnownOfService, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -23,7 +24,7 @@ from fivenines_core.model.subject import counted_name, owner_of, part_of, servic
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, ScrapeState
-from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
+from fivenines_core.wire.traffic import TrafficSource
 
 FRESH_SECONDS = 90.0
 """A count that ended longer ago than this is no evidence, so that a past failure pages nobody."""
@@ -35,8 +36,6 @@ _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "cli
 class _StoredState(msgspec.Struct):
     services: dict[ServiceName, ServiceTraffic] = {}
     ticked_at: Timestamp = NEVER
-    with_attempts: set[ServiceName] = set()
-    """The services whose clients count single attempts. Counts of whole calls would repeat those."""
 
 
 class ReadTime(NamedTuple):
@@ -88,14 +87,22 @@ class TrafficDetector:
             service = parts.series.table
             if not self._inventory.has_traffic_alert(service):
                 continue
-            if _source_of(parts) == "clients" and parts.series.level is Level.ATTEMPT:
-                self._state.with_attempts.add(service)
-            if parts.series.level is Level.CALL and service in self._state.with_attempts:
+            if self._repeats_attempts(service, parts, at):
                 continue
             covered = _covered_by(parts, at)
             read_times.append(ReadTime(service, *covered))
             self._faults.run(f"service {service}", self._count, service, parts, covered, at)
         return read_times
+
+    def _repeats_attempts(self, service: str, parts: PartReadings, at: float) -> bool:
+        """Return whether these are whole calls of a client that counts its single attempts too."""
+        if _source_of(parts) != "clients":
+            return False
+        attempts_at = self._traffic(service).source("clients").hosts.attempts_at
+        host = _host_name(parts.series.host, service)
+        if parts.series.level is Level.ATTEMPT:
+            attempts_at[host] = at
+        return parts.series.level is Level.CALL and host in attempts_at
 
     def overflowing_sources(self, service: str, now: float) -> list[TrafficSource]:
         """Return the sources of a service that have of late counted parts as ``other``, because of ``parts_max``."""
@@ -108,7 +115,10 @@ class TrafficDetector:
 
     def pending_outages(self) -> list[RecordedOutage]:
         """Return the failures of all services that go on, but are not on record yet."""
-        return [outage for traffic in self._state.services.values() for outage in traffic.pending_outages()]
+        outages: list[RecordedOutage] = []
+        for traffic in self._state.services.values():
+            outages += traffic.recording.pending_outages(traffic.sources, self._state.ticked_at)
+        return outages
 
     def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
         service = owner_of(target.target)
@@ -146,7 +156,6 @@ class TrafficDetector:
         if name == "servers":
             for part in traffic.probes.keys() & counts.requests.keys():
                 counts.take_off(part, traffic.probes[part])
-        counts.rename(UNSPLIT, WHOLE)
         total = counts.total()
         if not total.requests:
             return
@@ -180,33 +189,49 @@ class TrafficDetector:
         if have_some_ended and not traffic.has_failures:
             # What goes on after a resolve by hand is a new outage. A fault in ending the old one must not cost its page.
             self.collect_outages(name, known.incident)
-        traffic.tick(service, self._false_pages_per_year / len(self._state.services), at)
+        traffic.tick(service, self._policy(name), known, at)
+        run = self._faults.run
+        barrier = f"service {name}"
+        recording = traffic.recording
         report = None
         if traffic.has_failures:
             # A fault in the measurement must not cost the page.
-            self._outages += self._faults.run(f"service {name}", traffic.measure, name, known.totally_down, at)
+            self._outages += run(
+                barrier, recording.measure, name, traffic.sources, traffic.lone_client, known.totally_down, at
+            )
             report = traffic.report(service, at)
-        for source in traffic.sources.values():
+        for source_name, source in traffic.sources.items():
             # Neither must a fault in tidying up.
-            self._faults.run(f"service {name}", source.counts.condense, source.outage, at)
+            run(barrier, source.counts.condense, recording.outages.get(source_name), at)
+            run(barrier, source.tidy_up, at)
         return report
+
+    def standing_errors(self, name: str, at: float) -> StandingReport | None:
+        """Return a service's standing errors, or None if nothing new can be said about them in this tick."""
+        traffic = self._state.services[name]
+        return traffic.standing.review(traffic.sources, self._policy(name), at)
+
+    def _policy(self, name: str) -> Policy:
+        allowance = self._false_pages_per_year / len(self._state.services)
+        return self._state.services[name].policy(self._inventory.services[name], allowance)
 
     def mark_reported(self, name: str, report: TrafficReport) -> None:
         """Note that a report has been handed over. Until then, each tick reports the end of a failure again."""
         traffic = self._state.services[name]
-        traffic.widen_scopes(name, report.description)
+        traffic.recording.widen_scopes(name, traffic.sources, report.description)
         traffic.end_failures(report)
 
     def forget(self, name: str, at: float) -> None:
         """End the outages of a service that has been removed from the configuration, and forget it."""
         traffic = self._state.services[name]
         traffic.end_failures_found_by(at)
-        self._outages += traffic.take_records(incident=None)
+        self._outages += traffic.recording.take_records(traffic.sources, incident=None)
         del self._state.services[name]
 
     def collect_outages(self, name: str, incident: str | None) -> None:
         """Give a service's outages their ``incident``, and keep them for :meth:`take_outages`."""
-        self._outages += self._faults.run(f"service {name}", self._state.services[name].take_records, incident)
+        traffic = self._state.services[name]
+        self._outages += self._faults.run(f"service {name}", traffic.recording.take_records, traffic.sources, incident)
 
     def take_outages(self) -> list[RecordedOutage]:
         """Return the outages that have grown or ended since the last call."""

@@ -26,6 +26,10 @@ class Hosts(msgspec.Struct, kw_only=True):
     """The targets that cannot be read now."""
     reported_at: dict[str, Timestamp] = {}
     """When each host was last read, or had a request."""
+    counted_until: dict[str, Timestamp] = {}
+    """The end of each host's latest count."""
+    attempts_at: dict[str, Timestamp] = {}
+    """When each client last counted single attempts. Its counts of whole calls would repeat those."""
 
     def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
         """Note that a target was scraped, or could not be."""
@@ -43,9 +47,31 @@ class Hosts(msgspec.Struct, kw_only=True):
         """Note that a host's requests are known up to a time."""
         self.reported_at[host] = max(at, self.reported_at.get(host, NEVER))
 
+    def record_count(self, host: str, covered: Span) -> None:
+        """Note that a host has counted requests."""
+        _, until = covered
+        self.record_report(host, until)
+        self.counted_until[host] = max(until, self.counted_until.get(host, NEVER))
+
+    def complete_until(self, sample_seconds: float) -> float:
+        """Return the time up to which all hosts have counted. Prometheus samples replicas in turn."""
+        latest = max(self.counted_until.values(), default=NEVER)
+        return min((until for until in self.counted_until.values() if until > latest - sample_seconds), default=NEVER)
+
+    def ends_of_counts(self, since: float) -> list[float]:
+        """Return the end of the latest count, and before it that of a host which has just reported, but lags behind.
+
+        The windows that end with the quickest host's count would never hold the latest failures of the slowest.
+        """
+        ends = [until for until in self.counted_until.values() if until >= since]
+        return [min(ends), max(ends)] if max(ends) - min(ends) > TICK_SECONDS / 2 else [max(ends)]
+
     def forget_silent(self, now: float) -> None:
         """Forget the hosts that have been silent for five minutes. They are taken to be out of service."""
         self.reported_at = {host: at for host, at in self.reported_at.items() if at > now - VANISHED_SECONDS}
+        self.attempts_at = {host: at for host, at in self.attempts_at.items() if at > now - VANISHED_SECONDS}
+        oldest = max(self.counted_until.values(), default=NEVER) - VANISHED_SECONDS
+        self.counted_until = {host: until for host, until in self.counted_until.items() if until > oldest}
 
     def is_missing_after(self, host: str, count: Span) -> bool:
         """Return whether a host is still in service, but nothing is known of its requests after the time of a count."""

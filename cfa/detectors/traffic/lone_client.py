@@ -5,6 +5,7 @@ from collections.abc import Mapping
 import msgspec
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
+from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import TrafficSource
@@ -17,14 +18,18 @@ class LoneClient(msgspec.Struct):
     alone_at: Timestamp = NEVER
     """The latest tick in which nothing else failed."""
 
-    def follow(self, sources: Mapping[TrafficSource, SourceTraffic], allowed: float, now: float) -> None:
-        """Take in a tick. The objective has the share ``allowed`` fail."""
+    def follow(self, sources: Mapping[TrafficSource, SourceTraffic], now: float) -> None:
+        """Take in a tick."""
         clients = sources.get("clients")
         if clients is None or not clients.failures:
             self.name = None
             return
         at_servers = sources["servers"].failures.values() if "servers" in sources else ()
-        if not at_servers and (found := clients.places.lone_client(clients.counts, allowed)):
+        # Among many tenants, one or another is often suspected for a moment.
+        do_servers_fail = "servers" in sources and (
+            sources["servers"].subjects.failures or WHOLE in sources["servers"].failures
+        )
+        if not do_servers_fail and (found := clients.places.lone_client(clients.counts, clients.healthy_share)):
             self.name = found
             self.alone_at = now
             return
@@ -32,8 +37,8 @@ class LoneClient(msgspec.Struct):
             return
 
         # The client has failed for long enough to page. A blip elsewhere must not make use of that.
-        lengths = [failure.earlier_seconds + failure.seconds for failure in at_servers]
-        if seconds := clients.places.seconds_failing_beyond(self.name):
+        lengths = [failure.seconds for failure in at_servers]
+        if seconds := clients.places.seconds_failing_beyond(self.name, clients.healthy_share):
             lengths.append(seconds)
         is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS
         if not is_blip:

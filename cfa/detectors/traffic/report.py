@@ -4,7 +4,7 @@ A *part* is a tenant or a route. A *count* is the increase of a counter between 
 apart. So the time of a failed request is known only to lie within its count.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
 import msgspec
@@ -12,12 +12,25 @@ import msgspec
 from cfa.statistics.spans import Span, Stretch
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
 
 WHOLE = ""
-"""The name under which all parts of a service are judged together."""
-NEGLIGIBLE = 0.1
-"""Next to a number or a share of failures, one that is smaller by this factor does not matter."""
+"""The name of a service as a whole, apart from the parts that fail by themselves."""
+MAX_WORST_PARTS = 3
+
+
+class Level(NamedTuple):
+    """A failure's latest ``requests``, and the ``share`` of them that failed.
+
+    It has held ``at_least`` and ``at_most`` at both ends of that time, so a short burst or pause changes only one of them.
+    """
+
+    since: Timestamp
+    until: Timestamp
+    requests: float
+    share: float
+    at_least: float
+    at_most: float
 
 
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
@@ -26,32 +39,43 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     source: TrafficSource
     part: str
     severity: Severity
-    """It is ``watch`` until the failure has lasted for long enough."""
+    """It is ``watch`` until the failure has lasted for long enough, and ``ticket`` if only a lone client has it."""
     first_count: Span
     last_count: Span
     """The times that its first and its latest count with a failure cover."""
+    traced_to: Timestamp
+    """Its subject has looked like this since then. That may be long before it met the paging rule."""
     worked_at: Timestamp
-    """The part is known to have worked until then."""
-    split_at: Timestamp
-    """When its source's ``part`` setting last changed. The part could not be seen before then."""
+    """The latest time from which its subject was seen to do clearly better."""
+    sample_seconds: float
+    limit: float
+    """The lowest share at which its subject fails."""
+    level: Level
+    shown_time: Span
     share: float
-    """The share of the part's latest requests that failed."""
-    held_share: float
-    held_since: Timestamp
-    """At least ``held_share`` has failed for the last half minute or so, and may have done since this time."""
-    deserves_page_now: bool
-    """True if ``held_share`` alone is enough for a page. ``severity`` stays a page when a failure gets milder."""
-    is_main: bool
-    """True for the parts to which its source's failure is limited, or for the whole if that failure is general."""
-    is_new: bool
-    """True in the tick in which it was found."""
+    share_of_all: float
+    """Its failed requests in the ``shown_time``, as a share of its subject's requests and of the service's."""
+    echo_of: tuple[str, ...] = ()
+    """The other source's failing parts, if this failure of the whole is only their failed requests, counted again."""
+    is_muted: bool = False
+    """True if a mute for its part covers it. Mutes for more than a part apply to the alert."""
     has_failed_in_tick: bool
     is_failing: bool
-    """False once the part seems to work again."""
+    """False once the subject seems to work again."""
     is_stale: bool
     """True if its source has stopped delivering counts, so that nobody knows whether it goes on."""
     end_reason: str = ""
     """Set in its last report."""
+
+    @property
+    def key(self) -> str:
+        """The name of its subject among those of the service."""
+        return f"{self.source}/{self.part}"
+
+    @property
+    def is_general(self) -> bool:
+        """True if it is not limited to certain parts."""
+        return self.part == WHOLE and not self.echo_of
 
     @property
     def since(self) -> float:
@@ -80,43 +104,30 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
         """True if it deserves a page or a ticket."""
         return self.severity != "watch"
 
-    def began_after(self, at: float) -> bool:
-        """Return whether the part has certainly worked since a time."""
-        # It may have worked only at the start of its last good count.
-        since, until = self.first_count
-        return self.worked_at - (until - since) > at
-
-
-class Spread(msgspec.Struct, frozen=True):
-    """The latest requests and their failures by *place*, such as by tenant or by replica."""
-
-    since: float
-    until: float
-    requests: Mapping[str, float]
-    failures: Mapping[str, float]
-
-    def failures_in(self, places: Collection[str]) -> float:
-        """Return the failures of some places together."""
-        return sum(self.failures.get(place, 0) for place in places)
-
-    def share_in(self, places: Collection[str]) -> float:
-        """Return the failed share of some places together, or zero if they have no requests."""
-        requests = sum(self.requests.get(place, 0) for place in places)
-        return self.failures_in(places) / requests if requests else 0.0
-
 
 class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     """The failures of one service's traffic."""
 
     failures: tuple[TrafficFailure, ...]
-    parts: tuple[str, ...]
-    """The parts to which they are limited. ``WHOLE`` is among them if a source sees a general failure."""
-    spreads: Mapping[str, Spread]
-    working_sources: set[TrafficSource]
-    """The sources whose counts show no failure any more, although one of their failing hosts may be missing."""
+    parts_failing_alike: set[str]
+    """The parts that meet the paging rule within a failure of the whole."""
+    dark_at: float
+    """The latest time at which all checks were down and no request succeeded."""
     description: FailingTraffic
     stretches: tuple[Stretch, ...]
-    """Their downtime so far, by each source that counts for uptime."""
+    part_stretches: dict[str, tuple[Stretch, ...]]
+    """Their downtime so far, and that of the worst parts, by each source that counts for uptime."""
+
+
+class StandingReport(NamedTuple):
+    """The standing errors of one service. ``description`` is None if it has none."""
+
+    description: FailingTraffic | None
+    parts: tuple[str, ...] = ()
+    dead_parts: tuple[FailedShare, ...] = ()
+    """The parts that have them, the worst first, and those of which every request fails."""
+    has_successes: bool = True
+    """False if the errors are gone only because there are no requests."""
 
 
 class KnownOfService(NamedTuple):
@@ -128,3 +139,7 @@ class KnownOfService(NamedTuple):
     """When an operator last resolved such an incident."""
     totally_down: Sequence[Span]
     """The latest time in which all of its checks were down everywhere."""
+    is_acknowledged: bool
+    """True if somebody has acknowledged its latest page."""
+    muted_among: Callable[[Collection[str]], set[str]]
+    """Returns those of some parts that a mute of their own covers."""

@@ -1,6 +1,9 @@
 """The requests and failures of one sample of a source, by part (pure)."""
 
 from collections import Counter
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
+from types import MappingProxyType
 from typing import NamedTuple, Self
 
 from cfa.detectors.traffic.own_probes import OwnProbes
@@ -15,11 +18,13 @@ class SampleCounts(NamedTuple):
     requests: Counter[str]
     failures: Counter[str]
     covered: Span
+    statuses: Mapping[str, Mapping[str, int]] = MappingProxyType({})
+    """The failures by status and part, if the source has statuses."""
 
     @classmethod
     def of(cls, parts: PartReadings, covered: Span) -> Self:
         """Sum the outcomes of each part."""
-        counts = cls(Counter(), Counter(), covered)
+        counts = cls(Counter(), Counter(), covered, parts.statuses)
         for outcome, by_part in parts.counts.items():
             if not outcome.is_excluded:
                 counts.requests.update(by_part)
@@ -27,9 +32,9 @@ class SampleCounts(NamedTuple):
                 counts.failures.update(by_part)
         return counts
 
-    def total(self) -> Tally:
-        """Return the tally of all parts together."""
-        bad = self.failures.total()
+    def total(self, without: AbstractSet[str] = frozenset()) -> Tally:
+        """Return the tally of all parts together. The failures of the parts in ``without`` count as good."""
+        bad = self.failures.total() - sum(self.failures[part] for part in self.failures.keys() & without)
         return Tally.of_count(self.requests.total() - bad, bad, self.covered)
 
     def take_off(self, part: str, probes: OwnProbes) -> None:
@@ -42,9 +47,3 @@ class SampleCounts(NamedTuple):
             self.requests[part] = good + bad
         if bad:
             self.failures[part] = bad
-
-    def rename(self, part: str, name: str) -> None:
-        """Give a part another name, if it has any counts."""
-        for counts in (self.requests, self.failures):
-            if part in counts:
-                counts[name] = counts.pop(part)

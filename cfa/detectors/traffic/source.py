@@ -1,45 +1,52 @@
-"""Follow all parts of one service as its servers, or its clients, count them (pure)."""
+"""Follow one service's requests as its servers, or its clients, count them (pure)."""
 
 from collections.abc import Mapping
+from math import inf
 
 import msgspec
 
-from cfa.detectors.traffic.failure import PartFailure
+from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.failure import MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
-from cfa.detectors.traffic.new_failures import open_worst_failures, proven_to_fail
-from cfa.detectors.traffic.outage import TrafficOutage
-from cfa.detectors.traffic.part import Limits, PartTraffic
+from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, Policy
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.sample_counts import SampleCounts
+from cfa.detectors.traffic.search import Search, Tick
+from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally, total
-from cfa.incidents.recovery_reasons import RECOVERED
+from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
-from cfa.statistics.objective import jeffreys_interval
-from cfa.statistics.spans import Stretch
 from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
-from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
-MAX_PARTS = 2 * HIGHEST_PARTS_MAX
-"""Further parts count only in the whole. Scraped sources have fewer, so this limits only what is pushed."""
-FORGET_SECONDS = 86_400.0
 RELABEL_SECONDS = 1.5 * TICK_SECONDS
 """Counts by the old ``part`` setting may arrive for this long after a reload."""
+MAX_SAMPLE_SECONDS = 60.0
+"""A count that covers more than this follows a gap. It does not show how often the counter is read."""
+KEPT_SAMPLE_LENGTHS = 9
+SPARED_SECONDS = 60.0
+MAX_BACKGROUND_SHARE = 0.005
 
 
 class SourceTraffic(msgspec.Struct, kw_only=True):
     """One source of one service."""
 
-    parts: dict[str, PartTraffic] = {}
+    subjects: Subjects = msgspec.field(default_factory=Subjects)
     places: Places = msgspec.field(default_factory=Places)
-    counts: RecentCounts = msgspec.field(default_factory=RecentCounts)
-    outage: TrafficOutage | None = None
-    latest_downtime: tuple[Stretch, ...] = ()
-    latest_sample_seconds: float = 0.0
-    """Those of its latest outage. They outlive it, to date the failures that a slower source reports later."""
     hosts: Hosts = msgspec.field(default_factory=Hosts)
+    counts: RecentCounts = msgspec.field(default_factory=RecentCounts)
+    """The counts of all parts together, including those that came too late to page."""
+    statuses: dict[str, dict[str, int]] = {}
+    """The failed requests since the last tick, by status and part."""
+    aside: set[str] = set()
+    """The parts whose failed requests say nothing about a zone or a client, because they are always there."""
+    sample_lengths: list[float] = []
+    """The longest count of each of the latest ticks."""
+    requested_at: Timestamp = NEVER
+    succeeded_at: Timestamp = NEVER
+    """The latest ticks with any request, and with a good one."""
     part_label: str | None = None
     split_at: Timestamp = NEVER
     """The ``part`` setting, which is None if counts are pushed without any setting, and the time of its last change."""
@@ -47,123 +54,202 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     """The time of the latest count from a collector that has reached ``parts_max``."""
 
     @property
-    def failures(self) -> dict[str, PartFailure]:
-        """The open failures, by part."""
-        return {name: part.failure for name, part in self.parts.items() if part.failure}
+    def failures(self) -> dict[str, Failure]:
+        """The open failures and the suspects, by subject."""
+        return self.subjects.suspects | self.subjects.failures
+
+    @property
+    def has_failures(self) -> bool:
+        """True if it has an open failure or a suspect."""
+        return bool(self.subjects.failures or self.subjects.suspects)
 
     @property
     def failing(self) -> Tally:
-        """A tally whose times are those of all open failures. Its counts mean nothing, as the whole is among them."""
+        """The requests of all ``failures``."""
         return total(failure.counted for failure in self.failures.values())
 
     @property
+    def healthy_share(self) -> float:
+        """The share up to which a place counts as healthy beside the ``failures``. Only the whole has one for all parts."""
+        whole = self.failures.get(WHOLE)
+        return whole.healthy_share if whole else MAX_BACKGROUND_SHARE
+
+    def concentration(self, dimension: Dimension) -> str | None:
+        """Return the one zone, version or host that has the failures while others work, or None."""
+        return self.places.concentration(dimension, self.healthy_share)
+
+    @property
     def sample_seconds(self) -> float:
-        """The time between two samples of a failing source."""
-        return max(failure.sample_seconds for failure in self.failures.values())
+        """The time between two samples."""
+        lengths = sorted(self.sample_lengths) or [MAX_SAMPLE_SECONDS]
+        # The longest counts may follow missed samples, so a third of them are left out.
+        index = (len(lengths) - 1) * 2 // 3
+        return min(lengths[index], MAX_SAMPLE_SECONDS)
 
     def is_stale(self, now: float) -> bool:
-        """Return whether a failing source has had no counts for much longer than is usual."""
-        requested_at = max(part.requested_at for part in self.parts.values())
-        return now - requested_at > UNREAD_SECONDS + 2 * self.sample_seconds
+        """Return whether it has had no counts for much longer than is usual."""
+        return now - self.requested_at > UNREAD_SECONDS + 2 * self.sample_seconds
 
     def follow_label(self, label: str, now: float) -> None:
-        """Note the ``part`` setting. After a change, the whole goes on with the failure of the former parts."""
+        """Note the ``part`` setting. After a change, the whole goes on with the worst failure of the former parts."""
         if self.part_label not in (None, label):
             self.split_at = now
         self.part_label = label
-        if now - self.split_at <= RELABEL_SECONDS and WHOLE in self.failures:
-            self.parts = {WHOLE: self.parts[WHOLE]}
+        if now - self.split_at > RELABEL_SECONDS:
+            return
+        subjects = self.subjects
+        if subjects.failures and WHOLE not in subjects.failures:
+            worst = max(subjects.failures.values(), key=lambda failure: failure.counted.bad)
+            everything = subjects.history.table().together().between(worst.counted.since, worst.counted.until)
+            good = max(worst.counted.good, round(everything.requests) - worst.counted.bad)
+            worst.counted = msgspec.structs.replace(worst.counted, good=good)
+            worst.recent_share = worst.counted.share
+            worst.limit = min(worst.limit, worst.counted.share)
+            subjects.failures[WHOLE] = worst
+        subjects.keep_parts(subjects.history.mask([]))
+
+    # --- Counts ---
 
     def add(self, places: Mapping[Dimension, str], counts: SampleCounts) -> None:
-        """Add the counts of one sample to their parts and to the whole."""
-        whole = counts.total()
-        self.places.add(places, counts)
-        self.hosts.record_report(places["host"], whole.until)
-        self.parts.setdefault(WHOLE, PartTraffic()).arriving += whole
-        for name, requests in counts.requests.items():
-            part = self.parts.get(name)
-            if part is None and len(self.parts) < MAX_PARTS:
-                part = self.parts[name] = PartTraffic()
-            if part is not None and name != WHOLE:
-                bad = counts.failures.get(name, 0)
-                part.arriving += Tally.of_count(requests - bad, bad, counts.covered)
+        """Add the counts of one sample."""
+        self.subjects.history.add(counts)
+        self.places.add(places, counts.total(without=self.aside))
+        self.hosts.record_count(places["host"], counts.covered)
+        for status, by_part in counts.statuses.items():
+            sums = self.statuses.setdefault(status, {})
+            for part, count in by_part.items():
+                sums[part] = sums.get(part, 0) + count
 
-    def tick(self, limits: Limits, now: float) -> None:
+    def tick(self, policy: Policy, now: float) -> None:
         """Judge the counts that have arrived."""
-        if WHOLE in self.parts:
-            self._judge_parts(limits, now)
-        has_failures = bool(self.failures)
-        for name, part in list(self.parts.items()):
-            if not has_failures:
-                part.stop_waiting()
-            if part.failure is None and now - part.requested_at > FORGET_SECONDS:
-                del self.parts[name]
+        subjects = self.subjects
+        if subjects.history.arriving:
+            self._judge(subjects.history.take_arriving(), policy, now)
+        elif subjects.suspects and self._idle_seconds(self.requested_at, now) >= VANISHED_SECONDS:
+            subjects.suspects = {}
         self.hosts.forget_silent(now)
-        self.places.tick(self.failing.first_failure_at if has_failures else None, now)
-        if has_failures:
-            self.places.follow_hosts(in_service=self.hosts.reported_at)
-        else:
-            self.places.failing_hosts = []
+        if not self.has_failures:
+            self.places.tick_without_failure(now)
+        elif any(failure.failed_at == now for failure in self.failures.values()):
+            self.places.tick_with_failure(self.failing.first_failure_at, self.hosts.reported_at, now)
 
-    def _judge_parts(self, limits: Limits, now: float) -> None:
-        whole = self.parts[WHOLE]
-        arrived = whole.arriving
-        suspects = [part for part in self.parts.values() if part.tick(limits, now)]
-        proven = proven_to_fail(suspects, limits)
-        if any(part is whole for part in proven):
-            whole.open_failure(limits, now)
-        if others := [part for part in proven if part is not whole]:
-            followed = [part for part in self.parts.values() if part.failure]
-            open_worst_failures(others, followed, arrived, limits, now)
+    def tidy_up(self, now: float) -> None:
+        """Learn the usual shares, and condense the counts."""
+        if self.requested_at == now:
+            self.subjects.learn_usual_shares()
+            self.subjects.history.condense()
+            self.aside = self.subjects.set_aside()
+
+    def _judge(self, arrived: CountTable, policy: Policy, now: float) -> None:
+        subjects = self.subjects
+        self.requested_at = now
+        if (arrived.requests > arrived.failed).any():
+            self.succeeded_at = now
+        longest = float((arrived.until - arrived.since).max())
+        self.sample_lengths = [*self.sample_lengths, longest][-KEPT_SAMPLE_LENGTHS:]
+        subjects.runs.add(arrived, subjects.history)
+
+        if self.has_failures or subjects.standing or self._may_fail(arrived):
+            tick = Tick(now, policy, self.sample_seconds, subjects.history.table(), arrived)
+            self._follow_failures(tick)
+            subjects.suspects = {}
+            for end in self.hosts.ends_of_counts(since=arrived.until[0]):
+                Search(subjects, tick, end).run()
+            for failure in subjects.failures.values():
+                failure.is_due |= failure.seconds >= policy.wait_seconds
+            self._count_statuses(now)
+        self.statuses = {}
+
+    def _may_fail(self, arrived: CountTable) -> bool:
+        history = self.subjects.history
+        return (
+            bool(arrived.failed.any()) and history.failed_since(history.until - WINDOWS[HOUR].seconds) >= LEAST_FAILURES
+        )
+
+    def _follow_failures(self, tick: Tick) -> None:
+        subjects = self.subjects
+        in_whole = subjects.in_whole(tick.table)
+        # While a subject has a new failure on top of its standing one, its counts belong to the new one.
+        for subject, failure in (subjects.standing | subjects.failures).items():
+            failure.sample_seconds = tick.sample_seconds
+            if failure.add(subjects.counts_of(subject, tick.arrived, in_whole).tallies(NEVER)):
+                failure.failed_at = tick.at
+        if whole := subjects.failures.get(WHOLE):
+            whole.spared = set(subjects.history.parts_in(_seem_well(tick.table, whole)))
+            whole.parts -= whole.spared
+
+        recovered = {subject: failure for subject, failure in subjects.standing.items() if failure.has_recovered}
+        if recovered:
+            subjects.forget_failed_requests(recovered)
+        for subject in recovered:
+            del subjects.standing[subject]
+            subjects.usual.forget_above(subject, tick.policy.serious_share(WINDOWS[SHORTEST].seconds) / 2)
+
+    def _count_statuses(self, now: float) -> None:
+        left_out = self.subjects.failures.keys() | self.subjects.muted | self.aside
+        for subject, failure in self.failures.items():
+            if failure.failed_at != now:
+                continue
+            for status, by_part in self.statuses.items():
+                parts = by_part.keys() - left_out if subject == WHOLE else [subject]
+                if count := sum(by_part.get(part, 0) for part in parts):
+                    failure.statuses[status] = failure.statuses.get(status, 0) + count
 
     # --- Ends ---
 
-    def misses_failing_host(self, failure: PartFailure) -> bool:
+    def misses_failing_host(self, failure: Failure) -> bool:
         """Return whether a failing host has not been heard from since. The others' good counts do not speak for it."""
         last_failing = failure.counted.last_failing
         return any(self.hosts.is_missing_after(host, last_failing) for host in self.places.failing_hosts)
 
-    def recovered_parts(self, allowed: float) -> set[str]:
-        """Return the parts with an open failure whose counts show that it is over."""
-        failures = self.failures
-        recovered = {name for name, failure in failures.items() if failure.has_recovered(allowed)}
-        if WHOLE in recovered:
-            recovered |= {name for name, failure in failures.items() if _has_shared_fate(failure, failures[WHOLE])}
-        return recovered
-
-    def end_reasons(self, allowed: float, now: float) -> dict[str, str]:
-        """Return the parts whose failure is over, each with the reason."""
-        recovered = self.recovered_parts(allowed)
+    def end_reasons(self, now: float) -> dict[str, str]:
+        """Return the subjects whose failure is over, each with the reason."""
         # A host that went silent while it failed may be dead, or may still fail its requests.
         is_confirmed = all(host in self.hosts.reported_at for host in self.places.failing_hosts)
         reasons = {}
-        for name, failure in self.failures.items():
+        for subject, failure in self.subjects.failures.items():
             if self.misses_failing_host(failure):
                 continue
-            if name in recovered:
-                reasons[name] = RECOVERED if is_confirmed else NO_RECENT_RESULTS
-            elif self._has_no_requests(self.parts[name], failure, now):
-                reasons[name] = NO_RECENT_RESULTS
+            if failure.has_recovered:
+                reasons[subject] = RECOVERED if is_confirmed else NO_RECENT_RESULTS
+            elif subject != WHOLE and self._has_no_requests(failure, now):
+                reasons[subject] = NO_RECENT_RESULTS
         return reasons
 
-    def _has_no_requests(self, part: PartTraffic, failure: PartFailure, now: float) -> bool:
-        """Return whether the source has been read for a long time without a request for this part."""
-        read_until = self.hosts.read_at if self.hosts.are_scraped else now
-        idle_seconds = read_until - max(part.requested_at, self.hosts.read_since)
+    def _has_no_requests(self, failure: Failure, now: float) -> bool:
+        idle_seconds = self._idle_seconds(max(failure.failed_at, failure.quiet.until), now)
         usual_pause = failure.seconds / failure.counted.requests
         return idle_seconds >= max(VANISHED_SECONDS, PAUSES_VANISHED * usual_pause)
 
+    def _idle_seconds(self, requested_at: float, now: float) -> float:
+        """Return for how long the source has been read since a request."""
+        read_until = self.hosts.read_at if self.hosts.are_scraped else now
+        return read_until - max(requested_at, self.hosts.read_since)
 
-def _has_shared_fate(part: PartFailure, whole: PartFailure) -> bool:
-    """Return whether a part has failed only while the others did, and not much more.
+    def end_failures(self, reasons: Mapping[str, str]) -> None:
+        """Forget the failures of some subjects, which have ended for these reasons."""
+        subjects = self.subjects
+        failures = self.failures
+        ended = {subject: failures[subject] for subject in reasons}
+        dealt_with = {}
+        for subject, failure in ended.items():
+            # Failures that were too short for ``page_after`` keep their failed requests, so that several add up.
+            was_too_short = reasons[subject] == RECOVERED and not failure.is_due
+            if not was_too_short and reasons[subject] != STANDING_ERRORS:
+                dealt_with[subject] = failure
+        subjects.forget_failed_requests(dealt_with)
+        for subject, failure in ended.items():
+            subjects.failures.pop(subject, None)
+            subjects.suspects.pop(subject, None)
+            if reasons[subject] == STANDING_ERRORS:
+                subjects.standing[subject] = failure
+            elif reasons[subject] == NO_RECENT_RESULTS and not failure.has_recovered:
+                subjects.learn_unrecovered(subject, failure)
 
-    The end of a total outage then need not wait for its smallest tenant to make enough requests.
-    """
-    others = Tally(whole.counted.good - part.counted.good, whole.counted.bad - part.counted.bad)
-    # In the first and the last tick, there may be too few failures to show in the whole.
-    edge_seconds = TICK_SECONDS + whole.sample_seconds
-    has_begun_earlier = part.counted.since < whole.counted.since - edge_seconds
-    has_failed_later = part.counted.last_failure_at > whole.counted.last_failure_at + TICK_SECONDS
-    # A small part's share is high by chance, the more so as its counts begin and end with a failure.
-    least_share, _ = jeffreys_interval(part.counted.bad - 1, part.counted.requests)
-    return not has_begun_earlier and not has_failed_later and 2 * others.share >= least_share
+
+def _seem_well(table: CountTable, whole: Failure) -> Array:
+    """Return the columns of the parts that would have had more failures of late, if they shared that of the whole."""
+    sums = table.between(max(whole.counted.since, table.until[-1] - SPARED_SECONDS), inf)
+    expected = sums.requests * whole.recent_share
+    seem_well: Array = (sums.share <= whole.healthy_share) & (expected - sums.failed >= MISSING_TO_SEEM_WELL)
+    return seem_well

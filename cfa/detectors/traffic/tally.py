@@ -5,8 +5,6 @@ from typing import Self
 
 import msgspec
 
-from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO
-from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -32,7 +30,6 @@ class Tally(msgspec.Struct, frozen=True, array_like=True, gc=False):
         return cls(good, bad, since, until, failing, failing)
 
     def __add__(self, other: "Tally") -> "Tally":
-        # This runs for every part of every scrape, so it calls neither ``min`` nor ``max`` nor a property.
         if not self.good and not self.bad:
             return other
         if not other.good and not other.bad:
@@ -62,14 +59,6 @@ class Tally(msgspec.Struct, frozen=True, array_like=True, gc=False):
     def share(self) -> float:
         """The share of the requests that failed."""
         return self.bad / max(1, self.requests)
-
-    @property
-    def sure_share(self) -> float:
-        """The same, but its lower confidence bound if there are only a few requests."""
-        if self.bad and self.requests < MIN_ATTEMPTS_FOR_RATIO:
-            low, _high = jeffreys_interval(self.bad, self.requests)
-            return low
-        return self.share
 
     @property
     def first_failure_at(self) -> float:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.detectors.traffic.service import ServiceTraffic
+from cfa.detectors.traffic.recording import Recording
 from tests.cfa.detectors.traffic.story import TrafficStory, failing
 
 
@@ -12,7 +12,7 @@ def test_failing_requests_page_before_and_after_a_resolve_by_hand(monkeypatch):
         raise RuntimeError("the record is broken")
 
     story = TrafficStory()
-    monkeypatch.setattr(ServiceTraffic, "take_records", fail)
+    monkeypatch.setattr(Recording, "take_records", fail)
     monkeypatch.setattr(type(story.evaluator.faults), "handle", lambda *_: None)
     story.play(20)
     story.play(65, failing(1.0))

@@ -1,0 +1,185 @@
+"""Decide which failures of a service's traffic its open page covers, and which are news (pure).
+
+This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
+
+* what it reported, until that recovers or becomes clearly worse;
+* what was only late to show;
+* the same failed requests, counted again by the other source. Within a source, each belongs to one failure anyway.
+
+Each piece of news gets a number, under which triage treats it like a further check that is down.
+"""
+
+from collections.abc import Sequence
+
+import msgspec
+
+from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
+from cfa.incidents.evidence import TotalFailure
+from cfa.incidents.worsening import has_lasted_as_return, is_late_to_show
+from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
+from fivenines_core.wire.marks import NEVER, Timestamp
+
+GROWN_FAILURES = 50
+GROWN_EVIDENCE = 12.0
+"""A share is compared at each tick for hours, and must not seem to have grown by chance."""
+MANY_PARTS = 10
+"""The reader of a page for so many parts expects that others fail too, once they make requests."""
+MAX_FURTHER_PARTS = 3
+CHECKS = "checks"
+"""The key of the alert of a service's checks, beside those of its traffic's failures."""
+
+
+class _Covered(msgspec.Struct):
+    """A failure that people know of."""
+
+    news: int
+    """The number of the news that it came with. That of the first page is zero."""
+    share: float = 1.0
+    requests: float = 0.0
+    """The lowest share that it has held since, and the requests that show this."""
+    is_failing: bool = True
+
+
+class Coverage(msgspec.Struct):
+    """What the pages of one alert cover. Failures are kept by their ``key``."""
+
+    told_at: Timestamp | None = NEVER
+    """The time of the latest page or news. It is None if whatever the next tick finds is known."""
+    covered: dict[str, _Covered] = {}
+    recovered_at: dict[str, Timestamp] = {}
+    passed_over_at: dict[str, Timestamp] = {}
+    """Until when a failure deserved no page: it was muted, or that of a lone client, or an echo."""
+    zone: str | None = None
+    """The zone to which the covered failures were last seen to be limited."""
+    news_at: list[Timestamp] = []
+    further_parts: list[str] = []
+    """The latest few of the parts that failed after the first page. Each is worth an update, even if not a page."""
+
+    def follow(self, report: TrafficReport, checks: TotalFailure | None, told_at: float, now: float) -> None:
+        """Take in a tick. ``checks`` is the alert of the service's checks, if that would page by itself."""
+        told_at = now if self.told_at is None else max(self.told_at, told_at)
+        self._forget_ended(report, checks, now)
+        failures = [each for each in report.failures if not each.end_reason and not self._passes_over(each, now)]
+        known = [failure for failure in failures if failure.key in self.covered]
+        news = [failure for failure in known if self._has_grown(failure, told_at)]
+        news += self._moved_to_another_zone(known, report)
+
+        for failure in failures:
+            if failure.key in self.covered or not failure.is_due:
+                continue
+            if self._is_covered(failure, known, told_at, report.dark_at):
+                self._cover(failure, is_further=bool(known) and len(failures) < MANY_PARTS)
+            elif self._has_lasted(failure):
+                news.append(failure)
+
+        if news:
+            self.news_at.append(now)
+            told_at = now
+        for failure in news:
+            self._cover(failure, is_further=True)
+        self.told_at = told_at
+        if checks and CHECKS not in self.covered:
+            self._follow_checks(checks, known, told_at, now)
+
+    def as_failures(self) -> list[TotalFailure]:
+        """Return the news that still holds, each under a name of its own."""
+        failures = []
+        for number in sorted({each.news for each in self.covered.values() if each.news and each.is_failing}):
+            at = self.news_at[number - 1]
+            failures.append(TotalFailure(f"news {number}", since=at, worked_at=at, has_lasted=True))
+        return failures
+
+    # --- Failures that end, or deserve no page ---
+
+    def _forget_ended(self, report: TrafficReport, checks: TotalFailure | None, now: float) -> None:
+        ended = [failure.key for failure in report.failures if failure.end_reason]
+        if checks is None:
+            ended.append(CHECKS)
+        for key in self.covered.keys() & ended:
+            self.recovered_at[key] = now
+        # A failure of the whole also vanishes if it turns out to be that of some parts.
+        still_open = {CHECKS, *(each.key for each in report.failures if each.is_due and not each.echo_of)} - set(ended)
+        self.covered = {key: each for key, each in self.covered.items() if key in still_open}
+
+    def _passes_over(self, failure: TrafficFailure, now: float) -> bool:
+        if failure.is_muted:
+            self.passed_over_at[failure.key] = now
+            if covered := self.covered.get(failure.key):
+                covered.is_failing = False
+            return True
+        if failure.echo_of or failure.severity == "ticket":
+            # It takes the time of a level to see that there is more to it.
+            self.passed_over_at[failure.key] = failure.level.since
+            return True
+        return False
+
+    # --- Failures that people know of ---
+
+    def _has_grown(self, failure: TrafficFailure, told_at: float) -> bool:
+        """Return whether a covered failure is clearly worse than its lowest share, which is brought up to date."""
+        covered = self.covered[failure.key]
+        covered.is_failing = failure.is_failing
+        level = failure.level
+        # Counts lag behind, so these still show how bad it was at the page.
+        if level.since <= told_at + TICK_SECONDS + failure.sample_seconds:
+            covered.share = max(covered.share, level.at_least)
+            covered.requests = max(covered.requests, level.requests)
+            return False
+        if level.requests and level.at_most < covered.share:
+            covered.share = level.at_most
+            covered.requests = level.requests
+        if level.share * level.requests < GROWN_FAILURES or level.at_least < failure.limit:
+            return False
+        evidence = evidence_of_difference(level.share, level.requests, covered.share, covered.requests)
+        return bool(is_clearly_worse(level.at_least, covered.share) and evidence >= GROWN_EVIDENCE)
+
+    def _moved_to_another_zone(self, known: Sequence[TrafficFailure], report: TrafficReport) -> list[TrafficFailure]:
+        """Return the general failures if they are now in a zone that had worked. Their share alone does not show it."""
+        general = [failure for failure in known if failure.is_general and failure.has_failed_in_tick]
+        zone = report.description.zone
+        if not general or zone is None:
+            return []
+        has_moved = self.zone not in (None, zone)
+        self.zone = zone
+        return general if has_moved else []
+
+    # --- New failures ---
+
+    def _is_covered(
+        self, failure: TrafficFailure, known: Sequence[TrafficFailure], told_at: float, dark_at: float
+    ) -> bool:
+        worked_at = max(failure.worked_at, self.passed_over_at.get(failure.key, NEVER))
+        if worked_at > told_at:
+            return False
+        # While nothing works, the servers may get no requests that could fail.
+        if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)):
+            return True
+        if len(known) >= MANY_PARTS and sum(each.source == failure.source for each in known) >= MANY_PARTS:
+            return True
+        at_other_source = (each for each in known if each.part == failure.part)
+        return any(not is_clearly_worse(failure.share, each.share) for each in at_other_source)
+
+    def _has_lasted(self, failure: TrafficFailure) -> bool:
+        """Return whether a failure that no page covers has gone on for long enough to be news."""
+        if not failure.has_failed_in_tick or failure.failed_after < self.passed_over_at.get(failure.key, NEVER):
+            return False
+        recovered_at = self.recovered_at.get(failure.key, NEVER)
+        return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
+
+    def _cover(self, failure: TrafficFailure, *, is_further: bool) -> None:
+        is_named = any(f"{source}/{failure.part}" in self.covered for source in ("servers", "clients"))
+        if is_further and failure.part != WHOLE and not is_named:
+            others = [part for part in self.further_parts if part != failure.part]
+            self.further_parts = [*others, failure.part][-MAX_FURTHER_PARTS:]
+        self.covered[failure.key] = _Covered(len(self.news_at), failure.share, failure.level.requests)
+
+    def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
+        """Under a page for some tenants, checks are news even if only one address fails, or only some probes do."""
+        are_like_any_request = any(failure.is_general for failure in known)
+        if not are_like_any_request and not is_late_to_show(checks.since, checks.worked_at, told_at):
+            if not has_lasted_as_return(checks.since, checks.seconds, self.recovered_at.get(CHECKS, NEVER)):
+                return
+            self.news_at.append(now)
+            self.told_at = now
+        self.covered[CHECKS] = _Covered(len(self.news_at))

@@ -1,0 +1,52 @@
+"""Give each failure of a service's traffic its own scope, which mutes and routes look at (pure)."""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from collections.abc import Set as AbstractSet
+
+from cfa.config import CfaConfig
+from cfa.detectors.traffic.report import TrafficFailure
+from cfa.incidents.silence import Mute, matches
+from fivenines_core.model.subject import part_of, service_of
+
+MAX_LISTED_PARTS = 20
+"""An incident lists so many failing parts, and every one that a route names."""
+
+
+def scope_of_part(service: str, part: str) -> dict[str, str]:
+    """Return the scope of a tenant or a route."""
+    return {"table": f"{service}/{part}"}
+
+
+def routed_parts(config: CfaConfig) -> defaultdict[str, set[str]]:
+    """Return the parts that a route or an escalation names, by service."""
+    names = [name for route in config.routes for name in (*route.tables, *route.scope.get("table", ()))]
+    names += [name for escalation in config.escalations for name in escalation.services]
+    parts = defaultdict(set)
+    for name in names:
+        if service := service_of(name):
+            parts[service].add(part_of(name))
+    return parts
+
+
+def listed_parts(
+    failures: Sequence[TrafficFailure], failing_alike: AbstractSet[str], routed: AbstractSet[str]
+) -> list[str]:
+    """Return the failing parts that an incident lists."""
+    own = {part for failure in failures if not failure.is_general for part in failure.echo_of or [failure.part]}
+    return sorted({*sorted(own)[:MAX_LISTED_PARTS], *(routed & own), *(routed & failing_alike)})
+
+
+def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], region: str) -> set[str]:
+    """Return the parts whose pages are muted by their name. A mute of the whole service applies to its alert instead."""
+    muted = set()
+    for mute in mutes:
+        pattern = mute.scope.get("table")
+        if pattern is None or matches("table", pattern, service):
+            continue
+        for part in parts:
+            if mute.applies_to(
+                "page", ("read",), {"region": region, "service": service, **scope_of_part(service, part)}
+            ):
+                muted.add(part)
+    return muted

@@ -1,0 +1,40 @@
+"""Say by which *signs* an outage is recognised when it returns: the sources that see it, and what fails (pure)."""
+
+from collections.abc import Collection, Iterable
+
+from cfa.detectors.traffic.report import WHOLE
+from fivenines_core.wire.traffic import FailingTraffic
+
+CHECKS = "checks"
+_PART = "part "
+_HEALTHY = "not "
+
+
+def signs_of(traffic: FailingTraffic, parts: Iterable[str]) -> list[str]:
+    """Return the signs of failing traffic. A source that has no counts of its time yet gives none."""
+    signs = [source.name for source in traffic.sources]
+    signs += [_HEALTHY + source for source in traffic.healthy_sources]
+    signs += [_PART + part for part in (parts if traffic.is_limited_to_parts else [WHOLE])]
+    return signs
+
+
+def are_new(signs: Collection[str], known: Collection[str]) -> bool:
+    """Return whether something fails that did not before, or a source that saw the failure before now sees nothing."""
+    healthy = {sign.removeprefix(_HEALTHY) for sign in signs if sign.startswith(_HEALTHY)}
+    return not failing_signs(signs) <= set(known) or not healthy.isdisjoint(known)
+
+
+def failing_signs(signs: Collection[str]) -> set[str]:
+    """Return the signs without those of healthy sources."""
+    return {sign for sign in signs if not sign.startswith(_HEALTHY)}
+
+
+def is_same_outage(signs: Collection[str], earlier: Collection[str]) -> bool:
+    """Return whether the same sources, no more and no fewer, see the same subjects fail."""
+    if are_new(signs, earlier):
+        return False
+    # Checks fail first, when the counts can say nothing yet.
+    if CHECKS in signs:
+        return True
+    missing = set(earlier) - set(signs)
+    return not any(sign == CHECKS or sign.startswith(_PART) for sign in missing)

@@ -1,0 +1,57 @@
+"""Measure how bad a failure is of late, and which of its shares people are shown (pure)."""
+
+from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.failure import RECENT_FAILURES, Failure
+from cfa.detectors.traffic.report import Level
+from cfa.statistics.shares import evidence_against
+from cfa.statistics.spans import Span
+
+LEVEL_SECONDS = 50.0
+EDGE_FRACTION = 0.2
+"""The first and the last fifth of that time are half a minute apart, so no shorter burst shows in both."""
+MIN_SAMPLES = 1.5
+LONGER_FACTOR = 1.5
+SHOWN_SECONDS = 25.0
+CHANGED_FACTOR = 1.2
+CHANGED_EVIDENCE = 7.0
+"""A share has changed since the failure's start if it differs by this factor, and not by chance."""
+
+
+def level_of(failure: Failure, counts: CountTable, complete_until: float) -> Level:
+    """Return a failure's level up to ``complete_until``, the time for which every host has reported."""
+    seconds = max(LEVEL_SECONDS, MIN_SAMPLES * failure.sample_seconds)
+    since, until = _with_enough_requests(failure, counts, seconds, complete_until)
+    sums = counts.between(since, until)
+    edge_seconds = EDGE_FRACTION * (until - since)
+    edges = (counts.between(since, since + edge_seconds), counts.between(until - edge_seconds, until))
+    shares = [float(each.share) for each in (sums, *edges) if each.requests] or [failure.counted.share]
+    return Level(since, until, float(sums.requests), shares[0], at_least=min(shares), at_most=max(shares))
+
+
+def shown_time(failure: Failure, counts: CountTable, complete_until: float) -> Span:
+    """Return the time whose share describes a failure: all of it, unless the share has changed since its start."""
+    failed_after, failed_by = failure.counted.last_failing
+    # Like the first count, the one in which it has ended is partly healthy.
+    until = min(complete_until, failed_after if failure.quiet.requests else failed_by)
+    throughout = _with_enough_requests(failure, counts, until - failure.counted.since, until)
+    lately = _with_enough_requests(failure, counts, SHOWN_SECONDS, until)
+    overall = counts.between(*throughout)
+    latest = counts.between(*lately)
+    if not overall.failed:
+        return failure.counted.since, failure.counted.until
+    differs = not overall.share / CHANGED_FACTOR < latest.share < overall.share * CHANGED_FACTOR
+    is_chance = evidence_against(overall.share, latest.share, latest.requests) < CHANGED_EVIDENCE
+    return lately if latest.failed and differs and not is_chance else throughout
+
+
+def _with_enough_requests(failure: Failure, counts: CountTable, seconds: float, until: float) -> Span:
+    """Return the last ``seconds`` of a failure, or as many more as give a reliable share."""
+    began_after, began_by = failure.counted.first_failing
+    if until <= began_by:
+        return began_after, began_by
+    while until - seconds > began_by:
+        sums = counts.between(until - seconds, until)
+        if max(sums.failed, sums.requests * failure.recent_share) >= RECENT_FAILURES:
+            return until - seconds, until
+        seconds *= LONGER_FACTOR
+    return began_by, until

@@ -1,0 +1,165 @@
+"""The paging rule: in which windows of time a subject has enough failed requests, and a large enough share (pure).
+
+Every array here has one row for each of the ``WINDOWS``, and one column for each subject.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.config.policy import BUDGET_PERIOD_SECONDS, PAGE_BUDGET_FRACTION, SECONDS_PER_YEAR
+from cfa.detectors.traffic.count_table import Array, CountTable, Sums
+from cfa.statistics.impact import RESPONSE_SECONDS
+from cfa.statistics.shares import Numbers, evidence_against, share_of
+
+
+class Window(NamedTuple):
+    """The last so many ``seconds``, and what it takes to fail in them."""
+
+    seconds: int
+    failures: int
+    """The least number of failed requests."""
+    least_part_share: float
+    """A part's lower limit is the service's share, but at least this."""
+
+
+WINDOWS = (
+    Window(seconds=30, failures=20, least_part_share=0.1),
+    Window(seconds=120, failures=10, least_part_share=0.1),
+    Window(seconds=300, failures=10, least_part_share=0.1),
+    Window(seconds=900, failures=10, least_part_share=0.1),
+    Window(seconds=3_600, failures=100, least_part_share=0.0),
+)
+SHORTEST, HOUR = 0, len(WINDOWS) - 1
+"""The indexes of the first and the last window."""
+DOWN_SHARE = 0.5
+"""A part fails at this share, and no objective lets the service's share be higher."""
+LOWER_LIMIT_FACTOR = 5
+"""With so many times the failed requests, a part fails at its lower limit."""
+DEAD_SHARE, DEAD_FAILURES = 0.9, 10
+"""These are enough within the hour, so that a quiet service pages too."""
+UNUSUAL_FACTOR = 5
+NEVER_USUAL_SHARE = 0.1
+"""A failure has so many times the usual share. For the service, that never requires more than a tenth."""
+SUSPECT_FRACTION = 0.25
+"""A subject is suspected with this fraction of the shortest window's failed requests, even if they have not lasted."""
+LEAST_FAILURES = SUSPECT_FRACTION * WINDOWS[SHORTEST].failures
+
+_SECONDS, _FAILURES, _LEAST_PART_SHARE = np.array(WINDOWS).T[:, :, None]
+_IS_HOUR = WINDOWS[HOUR].seconds == _SECONDS
+_OUT_OF_REACH = 2.0
+"""A share that no subject can have."""
+_MOSTLY_ONE = 0.5
+"""A count is spread over its time, so a third of a window may hold a fraction of a failed request."""
+
+
+class Policy(NamedTuple):
+    """The settings by which a service's traffic is judged."""
+
+    allowed: float
+    """The share of requests that its objective allows to fail."""
+    wait_seconds: float
+    false_pages_per_year: float
+    """The allowance of each subject."""
+
+    def serious_share(self, seconds: Numbers) -> Numbers:
+        """Return the share that spends 2 % of the budget within a window and the five minutes that a person needs."""
+        budget_seconds = PAGE_BUDGET_FRACTION * self.allowed * BUDGET_PERIOD_SECONDS
+        return np.minimum(DOWN_SHARE, budget_seconds / (seconds + RESPONSE_SECONDS))
+
+    def is_beyond_chance(self, sums: Sums, tests_per_year: Numbers) -> Numbers:
+        """Return whether a subject that just meets its objective would have such sums too rarely to matter."""
+        needed = np.log(tests_per_year / self.false_pages_per_year)
+        return (sums.share > self.allowed) & (evidence_against(self.allowed, sums.share, sums.requests) >= needed)
+
+
+class _Limit(NamedTuple):
+    """One way to fail: so many ``failures``, which are this ``share`` of the subject's own requests."""
+
+    failures: Numbers
+    share: Array
+
+
+class Verdicts(NamedTuple):
+    """What the rule says of some subjects."""
+
+    is_met: Array
+    limit: Array
+    """The lowest share at which each subject can fail."""
+    is_suspected: Array
+    """By subject only."""
+
+
+class PagingRule:
+    """The rule for the windows that end at ``end``. A usual share is NaN while it is unknown."""
+
+    def __init__(self, policy: Policy, everything: CountTable, usual_of_service: float, end: float) -> None:
+        self._policy = policy
+        self._usual_of_service = usual_of_service
+        starts_of_thirds = end - _SECONDS * np.array([3, 2, 1]) / 3
+        ends_of_thirds = starts_of_thirds + _SECONDS / 3
+        self._fractions = everything.fractions(starts_of_thirds[..., None], ends_of_thirds[..., None])
+        self._all_requests = self._thirds(everything.as_column()).requests.sum(axis=1)
+
+    def judge_whole(self, whole: CountTable) -> Verdicts:
+        """Judge the service as a whole."""
+        thirds = self._thirds(whole.as_column())
+        return self._judge(thirds, self._limits_of_service(thirds))
+
+    def judge_parts(self, parts: CountTable, usual: Array) -> Verdicts:
+        """Judge some parts. One whose failed requests alone are enough for the service fails too."""
+        thirds = self._thirds(parts)
+        unusual = UNUSUAL_FACTOR * np.nan_to_num(usual)
+        # A part of which a third usually fails must still page when it dies.
+        capped = np.where(usual >= DOWN_SHARE, unusual, np.minimum(unusual, DEAD_SHARE))
+        lower = np.maximum(self._serious_shares(usual), _LEAST_PART_SHARE)
+        limits = [
+            _Limit(_FAILURES, np.maximum(np.full(_SECONDS.shape, DOWN_SHARE), unusual)),
+            _Limit(LOWER_LIMIT_FACTOR * _FAILURES, np.maximum(lower, capped)),
+        ]
+        for limit in self._limits_of_service(thirds):
+            limits.append(_Limit(limit.failures, np.maximum(limit.share, capped)))
+        return self._judge(thirds, limits)
+
+    def _limits_of_service(self, thirds: Sums) -> list[_Limit]:
+        """Return the service's limits. 1.6 % of all requests are 8 % of a subject that makes a fifth of them."""
+        unusual = min(UNUSUAL_FACTOR * np.nan_to_num(self._usual_of_service), NEVER_USUAL_SHARE)
+        share = np.maximum(self._serious_shares(self._usual_of_service), unusual)
+        dead_share = np.where(_IS_HOUR, DEAD_SHARE, _OUT_OF_REACH)
+        factor = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
+        return [_Limit(_FAILURES, factor * share), _Limit(DEAD_FAILURES, factor * dead_share)]
+
+    def _serious_shares(self, usual: Numbers) -> Array:
+        # The hour's share is so low that many services always have it. They would page soon after the installation.
+        seconds = np.where(_IS_HOUR & np.isnan(usual), WINDOWS[HOUR - 1].seconds, _SECONDS)
+        shares: Array = self._policy.serious_share(seconds)
+        return shares
+
+    def _thirds(self, table: CountTable) -> Sums:
+        """Return the sums by window, by third of the window, and by subject."""
+        requests = np.einsum("wtr,rs->wts", self._fractions, table.requests)
+        failed = np.einsum("wtr,rs->wts", self._fractions, table.failed)
+        return Sums(requests, failed)
+
+    def _judge(self, thirds: Sums, limits: list[_Limit]) -> Verdicts:
+        sums = Sums(thirds.requests.sum(axis=1), thirds.failed.sum(axis=1))
+        share = sums.share
+        failed = sums.failed.round()
+        has_failed_in_each_third = thirds.failed.min(axis=1) >= _MOSTLY_ONE
+        lowest_third = thirds.share.min(axis=1)
+
+        is_met = np.zeros(share.shape, bool)
+        is_suspected = np.zeros(share.shape, bool)
+        for limit in limits:
+            has_share = share >= limit.share
+            has_lasted = has_failed_in_each_third & (lowest_third >= limit.share / 2)
+            is_met |= has_share & has_lasted & (failed >= limit.failures)
+            is_suspected |= has_share & (failed >= SUSPECT_FRACTION * limit.failures)
+
+        thirds_per_year = 3 * SECONDS_PER_YEAR / _SECONDS
+        is_beyond_chance = self._policy.is_beyond_chance(sums, len(WINDOWS) * thirds_per_year)
+        return Verdicts(
+            is_met=is_met & is_beyond_chance,
+            limit=np.min([limit.share for limit in limits], axis=0),
+            is_suspected=(is_suspected & is_beyond_chance)[SHORTEST],
+        )

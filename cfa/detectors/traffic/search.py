@@ -1,0 +1,227 @@
+"""Apply the paging rule to one source's counts, and give each new failure to the right subject (pure)."""
+
+from math import inf
+from typing import NamedTuple
+
+import msgspec
+import numpy as np
+
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
+from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.dating import date, trace_back
+from cfa.detectors.traffic.failure import MISSING_TO_END, Failure
+from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, PagingRule, Policy, Verdicts
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.standing_out import Candidates
+from cfa.detectors.traffic.subjects import Subjects
+from cfa.detectors.traffic.tally import Tally, total
+from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.traffic import UNSPLIT
+
+MIN_FAILURES_TO_OUTLAST = 3
+"""A part outlasts a failure of the whole if so many of its requests have failed since, and a tenth of them."""
+
+
+class Tick(NamedTuple):
+    """One tick of a source. ``table`` has all of its counts, and ``arrived`` those that are new."""
+
+    at: float
+    policy: Policy
+    sample_seconds: float
+    table: CountTable
+    arrived: CountTable
+
+
+class _Candidate(NamedTuple):
+    """A subject that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window."""
+
+    subject: str
+    is_met: Array
+    limits: Array
+    is_suspected: bool
+    stands_out: bool = True
+    of_others: float = 0.0
+
+
+class Search:
+    """The search for new failures in the windows that end at ``end``. It changes ``subjects``."""
+
+    def __init__(self, subjects: Subjects, tick: Tick, end: float) -> None:
+        self._subjects = subjects
+        self._history = subjects.history
+        self._tick = tick
+        self._end = end
+        self._rule = PagingRule(tick.policy, tick.table.together(), subjects.usual_share(WHOLE), end)
+        self._in_whole = subjects.in_whole(tick.table)
+
+    def run(self) -> None:
+        """Judge the parts that stand out, then the whole without them, and then the other parts."""
+        failures = self._subjects.failures
+        known = set(failures)
+        candidates = self._failing_parts()
+        for candidate in candidates:
+            if candidate.stands_out:
+                self._open(candidate)
+
+        self._in_whole = self._subjects.in_whole(self._tick.table)
+        if WHOLE not in failures:
+            self._judge_whole()
+            known |= failures.keys()
+
+        alike = [each for each in candidates if not each.stands_out and each.is_met.any()]
+        if whole := failures.get(WHOLE):
+            whole.parts.update(each.subject for each in alike if each.subject not in whole.spared)
+            self._split_off_parts(whole)
+            self._recount_whole(whole, departed=failures.keys() - known)
+        else:
+            for candidate in alike:
+                self._open(candidate)
+
+    # --- The rule ---
+
+    def _failing_parts(self) -> list[_Candidate]:
+        table = self._tick.table
+        has_enough = table.between(self._end - WINDOWS[HOUR].seconds, inf).failed >= LEAST_FAILURES
+        has_just_failed = table.between(self._end - WINDOWS[SHORTEST].seconds, inf).failed > 0
+        is_tested = has_enough & has_just_failed & ~self._history.mask([*self._subjects.failures, UNSPLIT])
+        if not is_tested.any():
+            return []
+        parts = self._history.parts_in(is_tested)
+        usual = np.array([self._subjects.usual_share(part) for part in parts])
+        verdicts = self._rule.judge_parts(table.select(is_tested), usual)
+        indexes = np.flatnonzero(verdicts.is_met.any(axis=0) | verdicts.is_suspected).tolist()
+        return self._compared([_candidate(parts[index], verdicts, index) for index in indexes])
+
+    def _compared(self, candidates: list[_Candidate]) -> list[_Candidate]:
+        """Find out which parts stand out, each in the shortest window in which it fails."""
+        if not candidates:
+            return []
+        columns = np.array([self._history.columns[each.subject] for each in candidates])
+        since = np.array([self._end - WINDOWS[each.is_met.argmax()].seconds for each in candidates])
+        compared = Candidates(self._tick.table, columns, self._in_whole)
+        stands_out, of_others = compared.compare(since, self._end)
+        of_others[~stands_out] = 0.0
+        stands_out |= self._history.mask(self._subjects.muted)[columns]
+        if whole := self._subjects.failures.get(WHOLE):
+            # If four shards of five are down, the fifth is no worse than they are when it follows. But it had worked.
+            _, began_by = whole.counted.first_failing
+            has_shared_it = self._history.mask(whole.parts)[columns]
+            stands_out |= compared.were_spared(began_by + WINDOWS[SHORTEST].seconds, since) & ~has_shared_it
+        return [
+            each._replace(stands_out=bool(stands_out[index]), of_others=float(of_others[index]))
+            for index, each in enumerate(candidates)
+        ]
+
+    def _judge_whole(self) -> None:
+        verdicts = self._rule.judge_whole(self._counts_of(WHOLE))
+        self._open(_candidate(WHOLE, verdicts, 0))
+
+    def _open(self, candidate: _Candidate) -> None:
+        """Open a failure if the counts of a window prove that it has lasted, and goes on. Otherwise it is a suspect."""
+        for window in np.flatnonzero(candidate.is_met).tolist():
+            failure = self._dated(candidate, window)
+            if failure.failed_at == self._tick.at and failure.seconds >= TRAFFIC_WAIT_SECONDS:
+                trace_back(failure, self._counts_of(candidate.subject).tallies(NEVER))
+                self._add(candidate.subject, failure)
+                return
+        if candidate.is_suspected:
+            suspect = self._dated(candidate, SHORTEST)
+            if suspect.counted.bad:
+                self._subjects.suspects[candidate.subject] = suspect
+
+    def _dated(self, candidate: _Candidate, window: int) -> Failure:
+        tick = self._tick
+        limit = float(candidate.limits[window])
+        failure = Failure(found_at=tick.at, limit=limit, sample_seconds=tick.sample_seconds)
+        # The rule is applied at each tick, so a failure that meets it only now is not much older than the window.
+        oldest = self._end - WINDOWS[window].seconds - 2 * (TICK_SECONDS + tick.sample_seconds)
+        date(failure, self._counts_of(candidate.subject).tallies(oldest), candidate.of_others)
+        _, failed_by = failure.counted.last_failing
+        if failed_by >= tick.arrived.until[0]:
+            failure.failed_at = tick.at
+        return failure
+
+    def _add(self, subject: str, failure: Failure) -> None:
+        self._subjects.failures[subject] = failure
+        self._subjects.suspects.pop(subject, None)
+
+    def _counts_of(self, subject: str) -> CountTable:
+        return self._subjects.counts_of(subject, self._tick.table, self._in_whole)
+
+    # --- Parts that leave a failure of the whole ---
+
+    def _split_off_parts(self, whole: Failure) -> None:
+        """Give a failure of their own to the parts that have been muted, explain that of the whole, or outlast it."""
+        table = self._tick.table
+        mask = self._history.mask
+        throughout = table.between(whole.counted.since, inf)
+        has_failed = (throughout.failed >= MISSING_TO_END) & (throughout.share > whole.healthy_share)
+        is_leaving = mask(self._subjects.muted) & has_failed
+
+        # Two small tenants may be enough for the service before either has enough failed requests by itself.
+        is_suspected = mask(self._subjects.suspects)
+        if is_suspected.any() and not _is_failure(table.together(self._in_whole & ~is_suspected), whole):
+            is_leaving |= is_suspected
+
+        if whole.has_recovered:
+            afterwards = table.between(whole.counted.until, inf)
+            goes_on = afterwards.failed >= MIN_FAILURES_TO_OUTLAST
+            is_leaving |= mask(whole.parts) & goes_on & (afterwards.share >= WINDOWS[SHORTEST].least_part_share)
+
+        for part in self._history.parts_in(is_leaving & ~mask(self._subjects.failures)):
+            self._split_off(part, whole)
+
+    def _split_off(self, part: str, whole: Failure) -> None:
+        counts = self._counts_of(part)
+        limits = self._rule.judge_parts(counts.as_column(), np.array([self._subjects.usual_share(part)])).limit
+        limit = min(limits[SHORTEST, 0], counts.between(whole.counted.since, inf).share)
+        failure = msgspec.structs.replace(
+            whole, limit=float(limit), statuses=dict(whole.statuses), parts=set(), spared=set()
+        )
+        tallies = counts.tallies(whole.counted.since)
+        if any(tally.bad for tally in tallies):
+            _recount(failure, tallies)
+            trace_back(failure, counts.tallies(NEVER))
+            self._add(part, failure)
+
+    def _recount_whole(self, whole: Failure, departed: set[str]) -> None:
+        """Take parts out of a failure of the whole. If nothing is left of it, it was theirs all along."""
+        if not departed:
+            return
+        failures = self._subjects.failures
+        self._in_whole = self._subjects.in_whole(self._tick.table)
+        counts = self._counts_of(WHOLE)
+        if _is_failure(counts, whole):
+            heirs = departed & whole.parts
+            whole.parts -= departed
+            _recount(whole, counts.tallies(whole.counted.since))
+        else:
+            heirs = departed
+            del failures[WHOLE]
+        for part in heirs:
+            # They do not wait for ``page_after`` again, and are as old as it is unless they have worked since.
+            failures[part].is_due |= whole.is_due
+            if failures[part].worked_at < whole.traced_to:
+                failures[part].traced_to = min(failures[part].traced_to, whole.traced_to)
+
+
+def _candidate(subject: str, verdicts: Verdicts, index: int) -> _Candidate:
+    return _Candidate(subject, verdicts.is_met[:, index], verdicts.limit[:, index], bool(verdicts.is_suspected[index]))
+
+
+def _is_failure(counts: CountTable, whole: Failure) -> bool:
+    """Return whether some counts have more than a healthy share of failures in the time of a failure of the whole."""
+    sums = counts.between(whole.counted.since, whole.counted.until)
+    return bool(sums.failed >= MISSING_TO_END and sums.share > whole.healthy_share)
+
+
+def _recount(failure: Failure, counts: list[Tally]) -> None:
+    """Follow a failure anew through other counts, from the first of them that is about as bad as they are together."""
+    share = total(counts).share
+    first = next(index for index, count in enumerate(counts) if count.share >= share / 2)
+    failure.counted = counts[first]
+    failure.recent_share = counts[first].share
+    failure.quiet = Tally()
+    for count in counts[first + 1 :]:
+        failure.add([count])

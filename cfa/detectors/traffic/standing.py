@@ -1,0 +1,155 @@
+"""Find a service's standing errors: those that spend its budget without paging, or that nobody fixes (pure)."""
+
+from collections.abc import Iterator, Mapping
+from math import inf, isnan
+from typing import NamedTuple
+
+import msgspec
+import numpy as np
+
+from cfa.config.policy import SECONDS_PER_YEAR
+from cfa.detectors.traffic.count_table import CountTable, Sums
+from cfa.detectors.traffic.failure import Failure
+from cfa.detectors.traffic.history import DAY_SECONDS
+from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE, Policy
+from cfa.detectors.traffic.report import MAX_WORST_PARTS, WHOLE, StandingReport
+from cfa.detectors.traffic.source import SourceTraffic
+from cfa.detectors.traffic.subjects import Subjects
+from cfa.statistics.shares import is_clearly_worse
+from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
+
+MIN_FAILURES = 30
+ALLOWED_FACTOR = 2
+"""A subject has standing errors with so many failed requests in a day, and so many times the allowed share."""
+REVIEW_SECONDS = 60.0
+WAIT_SECONDS = 120.0
+"""A subject is listed only after this long, so that a failure which is about to page gets no ticket first."""
+HOUR_SECONDS = 3_600
+
+
+class _Errors(NamedTuple):
+    """One subject's standing errors."""
+
+    source: TrafficSource
+    subject: str
+    failed: int
+    share: float
+    since: float
+    is_dead: bool = False
+
+
+class StandingErrors(msgspec.Struct):
+    """The subjects of one service that have standing errors."""
+
+    found_at: dict[TrafficSource, dict[str, Timestamp]] = {}
+    reviewed_at: Timestamp = NEVER
+
+    def review(
+        self, sources: Mapping[TrafficSource, SourceTraffic], policy: Policy, now: float
+    ) -> StandingReport | None:
+        """Return the standing errors, or None if nothing new can be said about them now."""
+        # While the whole fails, its failed requests cannot be told from those that are always there.
+        if now - self.reviewed_at < REVIEW_SECONDS or any(WHOLE in each.failures for each in sources.values()):
+            return None
+        self.reviewed_at = now
+        listed = []
+        is_undecided = False
+        for name, source in sources.items():
+            known = self.found_at.get(name, {})
+            errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
+            undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
+            is_undecided |= bool(undecided)
+            self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
+            for subject, each in errors.items():
+                if subject in source.subjects.standing or now - self.found_at[name][subject] >= WAIT_SECONDS:
+                    listed.append(each)
+        if listed:
+            return _report(listed, sources, now)
+        if is_undecided:
+            return None
+        has_successes = any(now - source.succeeded_at < HOUR_SECONDS for source in sources.values())
+        return StandingReport(description=None, has_successes=has_successes)
+
+
+def _errors_of(
+    name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
+) -> Iterator[_Errors]:
+    """Yield the errors of a source's subjects. Of several for one subject, the last describes it best."""
+    subjects = source.subjects
+    left_out = source.failures.keys() | subjects.muted
+    if subjects.history.failed_since(now - DAY_SECONDS) >= MIN_FAILURES / 2:
+        yield from _errors_of_day(name, source, known, policy, now)
+    for part, run in subjects.runs.by_part.items():
+        if run.is_dead and now - run.at < DAY_SECONDS and part not in left_out:
+            subject = WHOLE if part == UNSPLIT else part
+            yield _Errors(name, subject, run.count, 1.0, known.get(subject, run.at), is_dead=True)
+    for subject, failure in subjects.standing.items():
+        counted = failure.counted
+        if now - counted.until < DAY_SECONDS:
+            is_dead = counted.share >= DEAD_SHARE and counted.bad >= DEAD_FAILURES
+            yield _Errors(name, subject, counted.bad, counted.share, counted.since, is_dead)
+
+
+def _errors_of_day(
+    name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
+) -> Iterator[_Errors]:
+    subjects = source.subjects
+    table = subjects.history.table()
+    table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
+    of_parts = table.between(now - DAY_SECONDS, inf)
+    names = [*subjects.history.columns, WHOLE]
+    sums = Sums(*(np.append(by_part, by_part.sum()) for by_part in of_parts))
+    shares = sums.share
+
+    is_new = (sums.failed >= MIN_FAILURES) & (shares >= ALLOWED_FACTOR * policy.allowed)
+    is_new &= policy.is_beyond_chance(sums, SECONDS_PER_YEAR / HOUR_SECONDS)
+    # With the same limits for its end, a subject that is near them would open and close the ticket all day.
+    may_stay = (sums.failed >= MIN_FAILURES / 2) & (shares > policy.allowed)
+    since = max(now - DAY_SECONDS, float(table.since[table.failed.any(axis=1).argmax()]))
+    for index in np.flatnonzero(may_stay).tolist():
+        if names[index] != UNSPLIT and (is_new[index] or names[index] in known):
+            yield _Errors(name, names[index], round(sums.failed[index]), float(shares[index]), since)
+
+
+def _report(listed: list[_Errors], sources: Mapping[TrafficSource, SourceTraffic], now: float) -> StandingReport:
+    overall = {name: _overall(sources[name].subjects, now) for name in sorted({each.source for each in listed})}
+    worst_first = sorted(overall, key=lambda name: overall[name].share, reverse=True)
+    parts: dict[str, _Errors] = {}
+    for each in sorted(listed, key=lambda each: (not each.is_dead, -each.failed)):
+        if each.subject != WHOLE:
+            parts.setdefault(each.subject, each)
+    shares = [FailedShare(part, each.share, failures=each.failed) for part, each in parts.items()]
+    description = FailingTraffic(
+        since=min(each.since for each in listed),
+        sources=tuple(FailedShare(name, float(overall[name].share)) for name in worst_first),
+        failures=round(overall[worst_first[0]].failed),
+        requests=round(overall[worst_first[0]].requests),
+        part_label=next((sources[each.source].part_label or "" for each in parts.values()), ""),
+        worst_parts=tuple(shares[:MAX_WORST_PARTS]),
+        part_count=len(parts),
+        is_standing=True,
+    )
+    dead = tuple(share for share in shares if parts[share.name].is_dead)
+    return StandingReport(description=description, parts=tuple(parts), dead_parts=dead)
+
+
+def _overall(subjects: Subjects, now: float) -> Sums:
+    """Return a source's requests of the last day, and those that failed outside its outages."""
+    sums = subjects.history.table().between(now - DAY_SECONDS, inf)
+    return Sums(sums.requests.sum(), sums.failed[~subjects.history.mask(subjects.failures)].sum())
+
+
+# --- Failures that nobody fixes ---
+
+
+def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, everything: CountTable, now: float) -> bool:
+    """Return whether an acknowledged failure has gone on for so long that its page ends."""
+    if failure.acknowledged_at is None or failure.failed_at != now:
+        return False
+    has_never_worked = failure.worked_at == NEVER and isnan(subjects.usual.of(subject))
+    if now - failure.acknowledged_at < (HOUR_SECONDS if has_never_worked else DAY_SECONDS):
+        return False
+    has_grown = is_clearly_worse(failure.recent_share, failure.counted.share)
+    shares = [everything.between(subjects.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]
+    return not has_grown and max(shares) < NEVER_USUAL_SHARE

@@ -1,0 +1,127 @@
+"""Hold the counts, the usual shares and the failures of one source's subjects (pure)."""
+
+from collections.abc import Collection, Mapping
+from math import ceil, inf
+
+import msgspec
+import numpy as np
+
+from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.failure import Failure
+from cfa.detectors.traffic.history import CountHistory
+from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, NEVER_USUAL_SHARE
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.runs import FailedRuns
+from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, UsualShares
+from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
+
+BROKEN_SHARE = 0.1
+"""A part of which so much usually fails is left out of the whole. It would raise the limit for all the others."""
+BROKEN_WINDOWS_SECONDS = (300, 3_600)
+"""The times over which such parts may not fail a tenth of the service's requests."""
+OWN_RUN_CHANCE = 0.001
+"""A part's failed requests in a row are not put down to a failure of the whole if that makes them this unlikely."""
+
+
+class Subjects(msgspec.Struct, kw_only=True):
+    """The subjects of one source. Failures are kept by part, or under ``WHOLE``."""
+
+    history: CountHistory = msgspec.field(default_factory=CountHistory)
+    usual: UsualShares = msgspec.field(default_factory=UsualShares)
+    runs: FailedRuns = msgspec.field(default_factory=FailedRuns)
+    failures: dict[str, Failure] = {}
+    """Those that have met the paging rule."""
+    suspects: dict[str, Failure] = {}
+    """Those that may be about to. They are dated anew at each tick, and are forgotten if they do not last."""
+    standing: dict[str, Failure] = {}
+    """Those that have moved to the ticket for standing errors. Their share is the usual one until they recover."""
+    muted: set[str] = set()
+    """The parts that a silence or a maintenance window of their own covers."""
+    half_hour_since: Timestamp = NEVER
+    disturbed: set[str] = set()
+    """The subjects that have had a failure in the current half hour."""
+
+    def usual_share(self, subject: str) -> float:
+        """Return a subject's usual share, or NaN if it is unknown."""
+        if failure := self.standing.get(subject):
+            return failure.counted.share
+        return self.usual.of(subject)
+
+    def set_aside(self) -> set[str]:
+        """Return the parts whose failed requests are known to be there, without being a failure."""
+        return self._broken_parts() | (self.standing.keys() - {WHOLE})
+
+    def _broken_parts(self) -> set[str]:
+        return {part for part, share in self.usual.above_zero.items() if share >= BROKEN_SHARE} - {WHOLE}
+
+    def in_whole(self, table: CountTable) -> Array:
+        """Return the columns of the whole: all parts that neither fail by themselves, nor are muted or set aside."""
+        left_out = self.failures.keys() | self.muted
+        aside = self.set_aside() - left_out
+        if aside and not self._fail_a_tenth(aside, table):
+            left_out |= aside
+        return ~self.history.mask(left_out)
+
+    def _fail_a_tenth(self, parts: Collection[str], table: CountTable) -> bool:
+        is_included = self.history.mask(parts)
+        for seconds in BROKEN_WINDOWS_SECONDS:
+            sums = table.between(self.history.until - seconds, inf)
+            if sums.failed[is_included].sum() >= max(DEAD_FAILURES, NEVER_USUAL_SHARE * sums.requests.sum()):
+                return True
+        return False
+
+    def counts_of(self, subject: str, table: CountTable, in_whole: Array) -> CountTable:
+        """Return one subject's counts in a table."""
+        return table.together(in_whole) if subject == WHOLE else table.select(self.history.columns[subject])
+
+    # --- Ends ---
+
+    def forget_failed_requests(self, failures: Mapping[str, Failure]) -> None:
+        """Forget the failed requests of failures that are about to end, so that they do not count again."""
+        since = np.full(len(self.history.columns), inf)
+        if whole := failures.get(WHOLE):
+            # A small tenant that has died during a mild failure of the whole keeps its evidence.
+            dead = [part for part, run in self.runs.by_part.items() if whole.counted.share**run.count < OWN_RUN_CHANCE]
+            since[~self.history.mask([*self.failures, *dead])] = whole.traced_to
+        for part in failures.keys() - {WHOLE}:
+            since[self.history.columns[part]] = failures[part].traced_to
+        self.history.forget_failures(since)
+        self.runs.settle(self.history.parts_in(since < inf))
+
+    def learn_unrecovered(self, part: str, failure: Failure) -> None:
+        """Let the half hours of a part that has given up count after all. It may be a route that always fails."""
+        self.usual.learn(part, [failure.counted.share] * ceil(failure.seconds / HALF_HOUR_SECONDS))
+
+    # --- Half hours ---
+
+    def learn_usual_shares(self) -> None:
+        """Add the current half hour to the usual shares, once it is over. The subjects that had a failure skip it."""
+        self.disturbed |= self.failures.keys()
+        self.half_hour_since = self.half_hour_since or self.history.counts[0].since
+        if self.history.until < self.half_hour_since + HALF_HOUR_SECONDS:
+            return
+        table = self.history.table()
+        if WHOLE not in self.disturbed:
+            self._learn(table)
+        self.half_hour_since = self.history.until
+        self.disturbed = set()
+        if len(self.history.columns) > HIGHEST_PARTS_MAX:
+            self.keep_parts(table.requests.any(axis=0) | self.history.mask([*self.failures, *self.suspects]))
+
+    def _learn(self, table: CountTable) -> None:
+        sums = table.between(self.half_hour_since, inf)
+        is_learnt = (sums.requests.round() > 0) & ~self.history.mask(self.disturbed | self.muted)
+        for part, share in zip(self.history.parts_in(is_learnt), sums.share[is_learnt].tolist(), strict=True):
+            self.usual.learn(part, [share])
+        if is_learnt.any():
+            failed = sums.failed[is_learnt & ~self.history.mask(self.set_aside())].sum()
+            self.usual.learn(WHOLE, [float(failed / sums.requests.sum())])
+
+    def keep_parts(self, is_kept: Array) -> None:
+        """Forget everything about the parts whose column is not marked."""
+        for part in self.history.parts_in(~is_kept):
+            self.usual.forget(part)
+            for by_part in (self.failures, self.suspects, self.standing, self.runs.by_part):
+                by_part.pop(part, None)
+        self.history.keep_parts(is_kept)

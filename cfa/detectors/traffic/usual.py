@@ -1,0 +1,52 @@
+"""Keep each subject's usual share of failed requests: the median of its last 48 half hours with requests (pure)."""
+
+from collections.abc import Iterable
+from math import nan
+from statistics import median_low
+
+import msgspec
+import numpy as np
+
+HALF_HOUR_SECONDS = 1_800
+KEPT_HALF_HOURS = 48
+LEAST_HALF_HOURS = 2
+_SHARE_TYPE = np.dtype("<f2")
+"""Three digits are enough, and there may be 20,000 subjects."""
+
+
+class UsualShares(msgspec.Struct):
+    """The usual shares of one source's subjects."""
+
+    half_hours: dict[str, bytes] = {}
+    """Each subject's shares, the oldest first."""
+    above_zero: dict[str, float] = {}
+    """The medians. Most are zero, and are left out."""
+
+    def of(self, subject: str) -> float:
+        """Return a subject's usual share, or NaN before its second half hour."""
+        is_known = len(self.half_hours.get(subject, b"")) >= LEAST_HALF_HOURS * _SHARE_TYPE.itemsize
+        return self.above_zero.get(subject, 0.0) if is_known else nan
+
+    def learn(self, subject: str, shares: Iterable[float]) -> None:
+        """Add the shares of a subject's next half hours."""
+        self._set(subject, [*self._shares(subject), *shares])
+
+    def forget_above(self, subject: str, limit: float) -> None:
+        """Forget the half hours in which more than ``limit`` has failed."""
+        self._set(subject, [share for share in self._shares(subject) if share <= limit])
+
+    def forget(self, subject: str) -> None:
+        """Forget a subject."""
+        self.half_hours.pop(subject, None)
+        self.above_zero.pop(subject, None)
+
+    def _shares(self, subject: str) -> list[float]:
+        shares: list[float] = np.frombuffer(self.half_hours.get(subject, b""), _SHARE_TYPE).tolist()
+        return shares
+
+    def _set(self, subject: str, shares: list[float]) -> None:
+        shares = shares[-KEPT_HALF_HOURS:]
+        self.half_hours[subject] = np.array(shares, _SHARE_TYPE).tobytes()
+        self.above_zero.pop(subject, None)
+        if len(shares) >= LEAST_HALF_HOURS and (median := median_low(shares)):
+            self.above_zero[subject] = median
