@@ -49,7 +49,7 @@ class Coverage(msgspec.Struct):
     covered: dict[str, _Covered] = {}
     recovered_at: dict[str, Timestamp] = {}
     passed_over_at: dict[str, Timestamp] = {}
-    """Until when a failure deserved no page: it was muted, or that of a lone client, or an echo."""
+    """Until when a failure deserved no page: it was muted, or that of a lone client."""
     zone: str | None = None
     """The zone to which the covered failures were last seen to be limited."""
     news_at: list[Timestamp] = []
@@ -108,11 +108,11 @@ class Coverage(msgspec.Struct):
             if covered := self.covered.get(failure.key):
                 covered.is_failing = False
             return True
-        if failure.echo_of or failure.severity == "ticket":
-            # It takes the time of a level to see that there is more to it.
+        if failure.severity == "ticket":
+            # It takes about the time of a level to see that others fail beside a lone client.
             self.passed_over_at[failure.key] = failure.level.since
             return True
-        return False
+        return bool(failure.echo_of)
 
     # --- Failures that people know of ---
 

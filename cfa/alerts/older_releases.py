@@ -1,6 +1,7 @@
-"""Keep a failure for which an older release has an incident open from raising a second alert (pure)."""
+"""Take over the alerts about traffic that older releases have left open, without waking anybody again (pure)."""
 
 from collections.abc import Callable
+from typing import Any
 
 import msgspec
 
@@ -8,6 +9,53 @@ from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
 from cfa.incidents.incident import Incident
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.wire.traffic import UNSPLIT
+
+Stored = dict[str, Any]
+_JOINT = 4
+"""The position of the joint rule in the stored row of a monitor."""
+
+# --- Snapshots of version 14 ---
+
+
+def upgrade_monitor(monitor: list[Any], groups: Stored, at: float) -> set[tuple[str, str]]:
+    """Convert a stored monitor in place. Return the source and the subject of the failures that it was about."""
+    joint = monitor[_JOINT]
+    alert = joint.get("alert")
+    failures = [failure for failure in joint.get("failures", ()) if failure["is_main"] and alert]
+    joint["failures"] = [_upgraded_failure(failure) for failure in failures]
+    if alert:
+        joint["parts"] = sorted({failure["part"] for failure in failures} - {WHOLE})
+        joint["coverage"] = {"told_at": None, "further_parts": alert["traffic"]["further_parts"]}
+        joint["retrospect"] = {"at_its_worst": joint.get("at_its_worst")}
+    if alert and alert["severity"] == "ticket" and not alert["targets"] and not alert["traffic"]["lone_client"]:
+        _make_standing(alert, groups)
+        monitor[_JOINT:] = [{}, {"alert": alert, "told_at": at}]
+    return {(failure["source"], failure["part"]) for failure in failures}
+
+
+def _upgraded_failure(failure: Stored) -> Stored:
+    """Return a failure that keeps its alert open until the next tick reports it anew."""
+    since, until = failure["last_count"]
+    share = failure["share"]
+    return failure | {
+        "traced_to": failure["first_count"][0],
+        "sample_seconds": until - since,
+        "limit": share,
+        "level": [since, until, 0.0, share, share, share],
+        "shown_time": [since, until],
+        "share_of_all": share if failure["part"] == WHOLE else 0.0,
+    }
+
+
+def _make_standing(alert: Stored, groups: Stored) -> None:
+    """Turn the ticket for a mild failure into that for standing errors. Its incident must not show that as news."""
+    alert["kind"] = "standing"
+    alert["traffic"]["is_standing"] = True
+    if group := groups["open"].get(alert["incident_id"]):
+        group["incident"]["affected"][0]["traffic"] = alert["traffic"]
+
+
+# --- Earlier releases, whose incidents stay with the detector for tables ---
 
 
 def without_paged_failures(

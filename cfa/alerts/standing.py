@@ -25,6 +25,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
     """When it was last opened, updated or resolved by hand."""
     dead_parts: set[str] = set()
     """The dead parts that it has named."""
+    moved_count: int | None = None
 
     def follow(self, service: str, report: StandingReport, routed_parts: AbstractSet[str], now: float) -> list[Alert]:
         """Take in a report, and return the ticket if it has ended."""
@@ -33,7 +34,10 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         if self.alert:
             self.alert.traffic_failed_at = now
         newly_dead = [part for part in report.dead_parts if part.name not in self.dead_parts]
-        if now - self.told_at < (NEWLY_DEAD_SECONDS if newly_dead else UPDATE_SECONDS):
+        # The message that ends a page sends its reader here.
+        has_gained_page = self.moved_count is not None and report.moved_count > self.moved_count
+        self.moved_count = report.moved_count
+        if not has_gained_page and now - self.told_at < (NEWLY_DEAD_SECONDS if newly_dead else UPDATE_SECONDS):
             return []
 
         if self.alert is None:

@@ -1,4 +1,4 @@
-"""Upgrade the snapshots of versions 5 to 13 (pure).
+"""Upgrade the snapshots of versions 5 to 14 (pure).
 
 A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
 before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
@@ -16,10 +16,13 @@ before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The st
 
 from typing import Any
 
+from cfa.alerts.older_releases import upgrade_monitor
 from cfa.detectors.rules import archive, no_canaries
+from cfa.detectors.traffic.older_releases import upgrade_service
 from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Vantage
@@ -28,12 +31,14 @@ LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("custo
 """The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
 
 
-def upgrade(state: dict[str, Any]) -> dict[str, Any]:
+def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     """Upgrade a snapshot to the current layout.
 
     Sections that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
+    if state["version"] == 14:
+        return _upgrade_traffic(state, inventory)
     # Version 13 lacks only fields whose defaults are right for it, such as an alert's ``known_failures``.
     if state["version"] == 13:
         return state
@@ -59,8 +64,23 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     if state["version"] <= 11:
         # Give the detector for locations each known canary host's location, and the time of its latest report.
         evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
-    for detector in evaluator.counter_detectors:
-        detector.inherited.take_over(detector.alerts, detector.counter_set, evaluator.triage)
+    if state["version"] <= 13:
+        for detector in evaluator.counter_detectors:
+            detector.inherited.take_over(detector.alerts, detector.counter_set, evaluator.triage)
+
+
+def _upgrade_traffic(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
+    """Convert the services' traffic and its alerts, which version 14 was the first to have."""
+    checks = state["checks"]
+    main_failures = {}
+    for name, monitor in checks["monitors"].items():
+        main_failures[name] = upgrade_monitor(monitor, checks["groups"], state["scalars"]["at"])
+    services = state.get("traffic", {}).get("services", {})
+    for name, service in services.items():
+        settings = inventory.services.get(inventory.renames.name(name))
+        allowed = 1.0 - settings.objective if settings else 1.0  # a removed service's failures end at the first tick
+        services[name] = upgrade_service(service, main_failures.get(name, ()), allowed)
+    return state
 
 
 def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:

@@ -28,8 +28,8 @@ from fivenines_core.model.placement import Placement
 from fivenines_core.wire.marked_values import stored_fields
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
-VERSION = 14
-OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13)
+VERSION = 15
+OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14)
 """Older snapshot versions that :mod:`cfa.engine.older_snapshots` converts. This module knows only the current one."""
 
 
@@ -111,7 +111,7 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
         elif version in OLDER_VERSIONS:
             from cfa.engine import older_snapshots  # noqa: PLC0415 -- needed only once, at an upgrade
 
-            state = older_snapshots.upgrade(state)
+            state = older_snapshots.upgrade(state, evaluator.config.inventory)
             _load_for_configuration(evaluator, state)
             older_snapshots.finish_upgrade(evaluator, state)
         else:

@@ -1,35 +1,73 @@
 """Recognise a failure of the whole that is only the *echo* of parts which the other source knows (pure).
 
-To a balancer that knows no tenants, one tenant's failure looks like a general one. It stops being an echo when the
-balancer keeps counting more failures than the servers do.
+To a balancer that knows no tenants, one tenant's failure looks like a general one. It stops being an echo once the
+balancer has counted more failures than the servers for half a minute. It is then as new as that surplus.
 """
 
 from math import sqrt
 
+import msgspec
+
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
+from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.report import WHOLE, Level
 from cfa.detectors.traffic.source import SourceTraffic
+from fivenines_core.wire.marks import Timestamp
 
 TOLERANCE = 0.15
 """Two sources do not count quite the same requests. Their shares may differ by this fraction, and by chance."""
 STANDARD_ERRORS = 3
 
 
-def echoed_parts(source: SourceTraffic, level: Level, other: SourceTraffic, so_far: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the ``other`` source's parts that explain a failure of the whole at this ``level``, if they do."""
-    if source.part_label == other.part_label or WHOLE in other.subjects.failures:
-        return ()
-    # A slower source still shows a failure that the other has seen end.
-    parts = tuple(other.subjects.failures) or so_far or tuple(sorted(other.subjects.suspects.keys() - {WHOLE}))
-    if not parts:
-        return ()
+class Echo(msgspec.Struct, frozen=True):
+    """The other source's ``parts``, which have explained a failure of the whole ``until`` a time."""
 
+    parts: tuple[str, ...]
+    until: Timestamp
+
+
+def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: SourceTraffic) -> Echo | None:
+    """Return what explains a source's failure of the whole, which has this ``level``, or None if nothing does."""
+    whole = source.failures[WHOLE]
+    if source.part_label == other.part_label:
+        return None
+    if general := other.subjects.failures.get(WHOLE):
+        if echo:
+            _begin_anew(whole, min(echo.until, general.traced_to))
+        return None
+    if echo is None:
+        parts = tuple(other.subjects.failures or sorted(other.subjects.suspects.keys() - {WHOLE}))
+        is_explained = parts and not _has_surplus(source, other, level.since, level.until, standard_errors=1)
+        return Echo(parts, level.until) if is_explained else None
+
+    # A slower source still shows a failure that the other has seen end.
+    parts = tuple(other.subjects.failures) or echo.parts
+    seconds = level.until - echo.until
+    if not _has_surplus(source, other, level.until - seconds / 2, level.until, standard_errors=0):
+        return Echo(parts, max(echo.until, level.until - seconds / 2))
+    # If samples are far apart, the two sources date the parts' start and end differently.
+    has_lasted = seconds >= TRAFFIC_WAIT_SECONDS + source.sample_seconds + other.sample_seconds
+    goes_on = _has_surplus(source, other, level.until - seconds / 4, level.until, standard_errors=0)
+    if has_lasted and goes_on and _has_surplus(source, other, echo.until, level.until, STANDARD_ERRORS):
+        _begin_anew(whole, echo.until)
+        return None
+    return Echo(parts, echo.until)
+
+
+def _begin_anew(whole: Failure, at: float) -> None:
+    whole.worked_at = at
+    whole.traced_to = at
+
+
+def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, until: float, standard_errors: int) -> bool:
+    """Return whether a source has counted more failures in a time than the other explains."""
+    requests, failures = source.counts.between(since, until)
+    if not requests:
+        return False
     # If the other source is the slower one, its latest counts stand for the same time.
-    lag_seconds = max(0.0, level.until - other.subjects.history.until)
-    requests, failures = other.counts.between(level.since - lag_seconds, level.until - lag_seconds)
-    explained = min(1.0, failures / requests) if requests else 0.0
+    lag_seconds = max(0.0, until - other.hosts.complete_until(other.sample_seconds))
+    other_requests, other_failures = other.counts.between(since - lag_seconds, until - lag_seconds)
+    explained = min(1.0, other_failures / other_requests) if other_requests else 0.0
     variance = explained * (1 - explained)
-    by_chance = STANDARD_ERRORS * sqrt(variance / max(1.0, level.requests))
-    margin = max(source.failures[WHOLE].healthy_share, TOLERANCE * variance, by_chance)
-    if so_far:
-        return parts if level.at_least < explained + margin else ()
-    return parts if level.share < explained + margin / 2 else ()
+    by_chance = standard_errors * sqrt(variance / requests)
+    return failures / requests - explained > max(source.healthy_share, TOLERANCE * variance, by_chance)

@@ -53,6 +53,12 @@ _MOSTLY_ONE = 0.5
 """A count is spread over its time, so a third of a window may hold a fraction of a failed request."""
 
 
+def serious_share(allowed: float, seconds: Numbers) -> Numbers:
+    """Return the share that spends 2 % of the budget within a window and the five minutes that a person needs."""
+    budget_seconds = PAGE_BUDGET_FRACTION * allowed * BUDGET_PERIOD_SECONDS
+    return np.minimum(DOWN_SHARE, budget_seconds / (seconds + RESPONSE_SECONDS))
+
+
 class Policy(NamedTuple):
     """The settings by which a service's traffic is judged."""
 
@@ -61,11 +67,6 @@ class Policy(NamedTuple):
     wait_seconds: float
     false_pages_per_year: float
     """The allowance of each subject."""
-
-    def serious_share(self, seconds: Numbers) -> Numbers:
-        """Return the share that spends 2 % of the budget within a window and the five minutes that a person needs."""
-        budget_seconds = PAGE_BUDGET_FRACTION * self.allowed * BUDGET_PERIOD_SECONDS
-        return np.minimum(DOWN_SHARE, budget_seconds / (seconds + RESPONSE_SECONDS))
 
     def is_beyond_chance(self, sums: Sums, tests_per_year: Numbers) -> Numbers:
         """Return whether a subject that just meets its objective would have such sums too rarely to matter."""
@@ -132,7 +133,7 @@ class PagingRule:
     def _serious_shares(self, usual: Numbers) -> Array:
         # The hour's share is so low that many services always have it. They would page soon after the installation.
         seconds = np.where(_IS_HOUR & np.isnan(usual), WINDOWS[HOUR - 1].seconds, _SECONDS)
-        shares: Array = self._policy.serious_share(seconds)
+        shares: Array = serious_share(self._policy.allowed, seconds)
         return shares
 
     def _thirds(self, table: CountTable) -> Sums:

@@ -126,6 +126,8 @@ class StandingReport(NamedTuple):
     parts: tuple[str, ...] = ()
     dead_parts: tuple[FailedShare, ...] = ()
     """The parts that have them, the worst first, and those of which every request fails."""
+    moved_count: int = 0
+    """How many of them were pages that nobody has fixed."""
     has_successes: bool = True
     """False if the errors are gone only because there are no requests."""
 

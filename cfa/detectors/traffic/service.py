@@ -7,7 +7,7 @@ import msgspec
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.describe import describe
-from cfa.detectors.traffic.echo import echoed_parts
+from cfa.detectors.traffic.echo import Echo, follow_echo
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.level import level_of, shown_time
 from cfa.detectors.traffic.lone_client import LoneClient
@@ -41,8 +41,8 @@ class ServiceTraffic(msgspec.Struct):
     lone_client: LoneClient = msgspec.field(default_factory=LoneClient)
     standing: StandingErrors = msgspec.field(default_factory=StandingErrors)
     recording: Recording = msgspec.field(default_factory=Recording)
-    echoes: dict[TrafficSource, tuple[str, ...]] = {}
-    """For each source whose whole fails, the other source's parts that explain that, if any do."""
+    echoes: dict[TrafficSource, Echo] = {}
+    """The sources whose failure of the whole is explained by the other source's parts."""
     dark_at: Timestamp = NEVER
     """The latest tick in which all checks were down and no request succeeded."""
 
@@ -80,7 +80,7 @@ class ServiceTraffic(msgspec.Struct):
                 source.follow_label(service.part_labels[name], now)
             _tick_source(source, policy, known, now)
         self.lone_client.follow(self.sources, now)
-        self.echoes = {name: parts for name, parts in self.echoes.items() if WHOLE in self.sources[name].failures}
+        self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
         are_checks_down = any(until >= now - TICK_SECONDS for _, until in known.totally_down)
         if are_checks_down and all(now - each.succeeded_at > each.sample_seconds for each in self.sources.values()):
             self.dark_at = now
@@ -150,8 +150,10 @@ class ServiceTraffic(msgspec.Struct):
 
     def _follow_echo(self, name: TrafficSource, level: Level) -> tuple[str, ...]:
         for other in self.sources.keys() - {name}:
-            self.echoes[name] = echoed_parts(self.sources[name], level, self.sources[other], self.echoes.get(name, ()))
-        return self.echoes.get(name, ())
+            if echo := follow_echo(self.echoes.pop(name, None), self.sources[name], level, self.sources[other]):
+                self.echoes[name] = echo
+                return echo.parts
+        return ()
 
     # --- Ends ---
 

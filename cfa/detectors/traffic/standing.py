@@ -44,15 +44,20 @@ class StandingErrors(msgspec.Struct):
 
     found_at: dict[TrafficSource, dict[str, Timestamp]] = {}
     reviewed_at: Timestamp = NEVER
+    moved_count: int = 0
+    """The number of failures that had moved here by then. The ticket follows a change of these at once."""
 
     def review(
         self, sources: Mapping[TrafficSource, SourceTraffic], policy: Policy, now: float
     ) -> StandingReport | None:
         """Return the standing errors, or None if nothing new can be said about them now."""
+        moved_count = sum(len(source.subjects.standing) for source in sources.values())
+        is_due = now - self.reviewed_at >= REVIEW_SECONDS or moved_count != self.moved_count
         # While the whole fails, its failed requests cannot be told from those that are always there.
-        if now - self.reviewed_at < REVIEW_SECONDS or any(WHOLE in each.failures for each in sources.values()):
+        if not is_due or any(WHOLE in each.failures for each in sources.values()):
             return None
         self.reviewed_at = now
+        self.moved_count = moved_count
         listed = []
         is_undecided = False
         for name, source in sources.items():
@@ -65,7 +70,7 @@ class StandingErrors(msgspec.Struct):
                 if subject in source.subjects.standing or now - self.found_at[name][subject] >= WAIT_SECONDS:
                     listed.append(each)
         if listed:
-            return _report(listed, sources, now)
+            return _report(listed, sources, now)._replace(moved_count=moved_count)
         if is_undecided:
             return None
         has_successes = any(now - source.succeeded_at < HOUR_SECONDS for source in sources.values())

@@ -83,7 +83,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.
             dead = [part for part, run in self.runs.by_part.items() if whole.counted.share**run.count < OWN_RUN_CHANCE]
-            since[~self.history.mask([*self.failures, *dead])] = whole.traced_to
+            since[~self.history.mask([*self.failures, *dead])] = min(whole.traced_to, whole.counted.since)
         for part in failures.keys() - {WHOLE}:
             since[self.history.columns[part]] = failures[part].traced_to
         self.history.forget_failures(since)

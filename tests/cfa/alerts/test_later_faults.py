@@ -91,15 +91,15 @@ def test_what_is_left_of_an_acknowledged_outage_wakes_nobody(rest):
 
 
 @pytest.mark.slow
-def test_a_further_tenant_that_may_not_page_yet_is_named_in_an_update():
+def test_each_further_tenant_pages():
     story = started({"counters": COUNTED})
     for tenants in (["elm"], ["elm", "dogwood"]):
         story.play(60, tenants_down(*tenants))
         story.acknowledge()
     story.play(90, tenants_down("elm", "dogwood", "birch"))
-    assert len(story.pages()) == 2
-    assert story.kinds()[-1] == "update"
-    assert "tenant dogwood, then tenant birch" in story.text(story.to()[-1])
+    assert len(story.pages()) == 3
+    assert "tenants birch, dogwood and elm are down" in story.text(story.to()[-1])
+    assert "dogwood, then birch" in story.text(story.to()[-1])
 
 
 @pytest.mark.slow
@@ -210,10 +210,10 @@ def test_servers_that_fail_a_minute_after_the_balancer_page_although_the_clients
 
 
 @pytest.mark.slow
-def test_a_tenant_that_was_idle_at_the_page_and_then_fails_pages():
+def test_a_tenant_that_was_idle_for_two_minutes_after_the_page_and_then_fails_pages():
     story = started({"counters": COUNTED})
     story.per_second["dogwood"] = 0
-    story.play(60, tenants_down("cedar"))
+    story.play(170, tenants_down("cedar"))
     story.acknowledge()
     story.per_second["dogwood"] = 6
     story.play(70, tenants_down("cedar", "dogwood"))

@@ -32,7 +32,7 @@ def test_a_balancer_that_drops_a_fifth_is_one_page_that_says_who_sees_it():
     story.play(40)
     assert story.messages() == [("trigger", 50), ("resolve", 100)]
     page, all_clear = map(story.text, story.to())
-    assert "20 % of all requests fail at the clients; servers and checks see nothing" in page
+    assert "20 % of all requests. Seen by clients; servers and checks see nothing" in page
     assert "load balancer" in page
     assert "back after 58 s" in all_clear
     assert story.downtime() == pytest.approx(12, abs=0.2)
@@ -52,7 +52,7 @@ def test_one_tenant_is_named_and_costs_its_share():
     story.play(70)
     assert story.kinds() == ["trigger", "resolve"]
     assert story.sent[0].incident.scope == {"table": "api/elm"}
-    assert "100 % of requests fail for tenant elm" in story.text(story.sent[0])
+    assert "tenant elm is down" in story.text(story.sent[0])
     assert story.downtime() == pytest.approx(1, abs=0.1)
 
 
@@ -94,12 +94,12 @@ def test_a_longer_page_after_holds_for_traffic():
 
 
 @pytest.mark.slow
-def test_a_mild_failure_is_a_ticket_that_becomes_the_page_of_a_severe_one():
+def test_a_mild_failure_is_a_ticket_that_does_not_hide_a_severe_one():
     story = started({"api": SERVERS})
-    story.play(120, failing(0.005))
+    story.play(260, failing(0.005))
     story.play(50, failing(0.3))
     assert story.kinds() == ["ticket", "trigger"]
-    assert len({sent.incident.id for sent in story.sent}) == 1
+    assert len({sent.incident.id for sent in story.sent}) == 2
 
 
 @pytest.mark.slow
@@ -175,9 +175,9 @@ def test_own_probes_are_taken_off_once_and_never_below_zero():
 @pytest.mark.parametrize(
     ("first", "then", "count"),
     [
-        pytest.param(failing(0.05), failing(0.15), 1, id="three times"),
-        pytest.param(failing(0.05), failing(0.3), 2, id="six times"),
-        pytest.param(failing(0.2), failing(0.6), 2, id="half"),
+        pytest.param(failing(0.05), failing(0.12), 1, id="twice"),
+        pytest.param(failing(0.05), failing(0.17), 2, id="three times"),
+        pytest.param(failing(0.2), failing(0.6), 2, id="30 points"),
         pytest.param(failing(1, part="acme"), lambda stream: stream.part != "birch", 2, id="a further part"),
     ],
 )
@@ -321,10 +321,10 @@ def test_a_source_that_cannot_be_read_does_not_keep_a_new_failure_acknowledged()
     story.acknowledge()
     story.unreadable.add("servers")
     story.play(60)
-    story.play(120, failing(0.4))
+    story.play(130, failing(0.4))
     _first, second = (text for text in map(story.text, story.to()) if "PAGE" in text)
-    assert "40 % of all requests fail at the clients" in second
-    assert "at the servers" not in second
+    assert "40 % of all requests. Seen by clients" in second
+    assert "servers" not in second
 
 
 @pytest.mark.slow

@@ -80,8 +80,8 @@ def test_a_check_that_works_again_before_the_two_minutes_are_over_does_not_page(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("healthy_seconds", "count"), [(500, 2), (700, 3)])
-def test_the_same_check_makes_it_worse_again_only_after_ten_minutes(healthy_seconds, count):
+@pytest.mark.parametrize(("healthy_seconds", "count"), [(700, 2), (1850, 3)])
+def test_a_short_return_of_a_check_makes_it_worse_only_after_half_an_hour(healthy_seconds, count):
     story = with_failing_sitemap()
     for _ in range(2):
         acknowledge(story)

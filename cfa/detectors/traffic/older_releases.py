@@ -1,0 +1,86 @@
+"""Convert the traffic of a snapshot of version 14, which had a sequential test for each part (pure).
+
+The failures that had paged go on, and those that had a ticket become standing errors. Everything else is found anew.
+"""
+
+from collections.abc import Collection
+from typing import Any
+
+import msgspec
+
+from cfa.detectors.traffic.failure import Failure
+from cfa.detectors.traffic.paging_rule import SHORTEST, WINDOWS, serious_share
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.subjects import Subjects
+from cfa.detectors.traffic.tally import Tally
+
+Stored = dict[str, Any]
+_FAILURE, _REQUESTED_AT, _FAILED_AT = 3, 4, 5
+"""Positions in the stored row of a part."""
+_KEPT_OF_SOURCE = ("counts", "hosts", "part_label", "split_at", "overflowed_at")
+
+
+def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed: float) -> Stored:
+    """Convert one service. ``main`` has the source and the subject of the failures that its alert was about."""
+    is_lone_client = service["lone_client"]["name"] is not None
+    limit = float(serious_share(allowed, WINDOWS[SHORTEST].seconds))
+    sources = {}
+    for name, source in service["sources"].items():
+        subjects = Subjects()
+        for subject, row in source["parts"].items():
+            if subject != WHOLE:
+                subjects.history.column_of(subject)
+            if (name, subject) not in main or row[_FAILURE] is None:
+                continue
+            failure = _failure(row, limit, source["latest_sample_seconds"])
+            is_standing = _severity(subject, source) == "ticket" and not is_lone_client
+            failure.is_due = _severity(subject, source) != "watch"
+            failures = subjects.standing if is_standing else subjects.failures
+            failures[subject] = failure
+        sources[name] = {key: source[key] for key in _KEPT_OF_SOURCE} | {
+            "subjects": msgspec.to_builtins(subjects),
+            "places": _without_parts(source["places"]),
+            "requested_at": max((row[_REQUESTED_AT] for row in source["parts"].values()), default=0.0),
+        }
+    return {
+        "sources": sources,
+        "probes": service["probes"],
+        "lone_client": service["lone_client"],
+        "recording": _recording(service),
+    }
+
+
+def _severity(subject: str, source: Stored) -> str:
+    """Return the higher of a subject's severity and that of the whole, which may have paged for it."""
+    rows = [source["parts"].get(each) for each in (subject, WHOLE)]
+    severities = [row[_FAILURE]["severity"] for row in rows if row and row[_FAILURE]]
+    return next(each for each in ("page", "ticket", "watch") if each in severities)
+
+
+def _failure(row: list[Any], limit: float, sample_seconds: float) -> Failure:
+    stored = row[_FAILURE]
+    counted = msgspec.convert(stored["counted"], Tally)
+    return Failure(
+        found_at=stored["found_at"],
+        # It may be milder than anything that fails today, and must not count as healthy for that.
+        limit=min(limit, counted.share),
+        sample_seconds=sample_seconds,
+        counted=counted,
+        recent_share=counted.share,
+        quiet=msgspec.convert(stored["quiet"], Tally),
+        failed_at=row[_FAILED_AT],
+        traced_to=counted.since,
+        worked_at=stored["worked_at"],
+    )
+
+
+def _without_parts(places: Stored) -> Stored:
+    for _at, requests, failures, _failing in (*places["ticks"], places["arriving"]):
+        requests.pop("part", None)
+        failures.pop("part", None)
+    return places
+
+
+def _recording(service: Stored) -> Stored:
+    outages = {name: source["outage"] for name, source in service["sources"].items() if source["outage"]}
+    return {"outages": outages, "named": service["named"]}
