@@ -285,3 +285,10 @@ def test_clients_are_told_apart_by_instance_and_beyond_the_limit_by_job() -> Non
     result = ledger.read(response(*(series({980: 1, 995: 2}, job="web", instance=str(n)) for n in range(25))))
     by_client = {each.series.host: each.counts["success"] for each in readings_of(result)}
     assert by_client == {f"web/{n}": 1 for n in range(20)} | {"web": 5}
+
+
+def test_failures_keep_their_status() -> None:
+    ledger = through_prometheus()
+    ledger.read(response(series({100: 10}, code="503")))
+    (parts,) = ledger.read(response(series({100: 10, 115: 17}, code="503"))).by_part
+    assert parts.statuses == {"HTTP 503": {"a": 7}}
