@@ -45,6 +45,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
 from cfa.services.live import LiveUptime
+from cfa.services.unreadable import unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from fivenines_core.io.client_tls import collector_tls
@@ -96,10 +97,13 @@ def look_after_engine(
     config, faults = engine.config, FaultReporter(TROUBLES)
     engine.evaluator.faults.handler = faults.record
     clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
+    troubles = TroubleMonitor(
+        TROUBLES, list(clients.values()), committer, unwatched_services=lambda: unwatched_services(engine.evaluator)
+    )
     return {
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
-        "troubles": TroubleMonitor(TROUBLES, list(clients.values()), committer).run,
+        "troubles": troubles.run,
         "rebuild": StatisticsRebuilder(engine, database, [clients[url] for url in config.ledger_urls]).run,
     }
 

@@ -81,7 +81,7 @@ WORDING = {
     TroubleKind.COUNTERS_UNREADABLE: Wording(
         "reading of request counters",
         "fivenines cannot read a service's request counters",
-        "Its requests had by then not been counted for ten minutes. An outage could go unnoticed.",
+        "Its requests had by then not been counted for two minutes. An outage could go unnoticed.",
         "check that the service runs; `fivenines config check --ask` shows why its counters cannot be read",
         "readable again",
     ),
@@ -135,9 +135,12 @@ def describe_trouble(situation: Situation) -> Description:
     if kind.notifies_each_report:
         examples.sort(key=lambda example: -example.at)  # the latest report is the reason for this message
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
+    title = wording.title
+    if unwatched := incident.blast_radius.tables:
+        title = f"request counters cannot be read; nothing watches {situation.names(unwatched)}"
     return Description(
         subject=wording.subject,
-        title=wording.title,
+        title=title,
         lead=f"{when}. {wording.consequence}",
         facts=tuple(Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail),
         steps=(wording.remedy,),

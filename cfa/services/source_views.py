@@ -4,18 +4,16 @@ from math import ceil, inf
 
 from cfa.engine.evaluator import Evaluator
 from cfa.services.history import uptime_by_step
+from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_services import SourceFigures
 
-UNREADABLE_SECONDS = 30.0
-"""The collector repeats every ten seconds which targets it can read, so a shorter silence means nothing."""
-
 
 def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
     """Return each source's figures of the last 30 days."""
-    unreadable = _unreadable_sources(evaluator, service, book.at)
+    unreadable = unreadable_sources(evaluator, service, book.at)
     pending = _pending_sources(evaluator, service)
     end = ceil(book.at)
     figures = []
@@ -39,7 +37,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
 
 def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: range) -> dict[str, list[float | None]]:
     """Return each source's uptime in the steps of a graph. A line ends where its source became unreadable."""
-    unreadable = _unreadable_sources(evaluator, service, book.at)
+    unreadable = unreadable_sources(evaluator, service, book.at)
     lines: dict[str, list[float | None]] = {}
     for source in sources_of(book, service):
         read_until = unreadable.get(source.name, inf)
@@ -51,18 +49,3 @@ def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: r
 def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:
     outages = evaluator.traffic.pending_outages() if evaluator.traffic else []
     return {outage.source: outage.started_at for outage in outages if outage.service == service}
-
-
-def _unreadable_sources(evaluator: Evaluator, service: str, now: float) -> dict[str, float]:
-    """Return the configured sources of which no target can be read, each with the time at which that began."""
-    settings = evaluator.config.inventory.services.get(service)
-    traffic = evaluator.traffic.state().services.get(service) if evaluator.traffic else None
-    if settings is None or traffic is None:
-        return {}
-    unreadable: dict[str, float] = {}
-    for name, source in traffic.sources.items():
-        is_scraped = name in settings.part_labels and source.hosts.are_scraped
-        silent_since = source.hosts.silent_since()
-        if is_scraped and now - silent_since > UNREADABLE_SECONDS:
-            unreadable[name] = silent_since
-    return unreadable

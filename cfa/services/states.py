@@ -32,6 +32,7 @@ from cfa.services.state_rule import (
     measured_state,
     recovered_in_open_incident_at,
 )
+from cfa.services.unreadable import uncounted_seconds
 from cfa.services.window_counts import LONGEST, SHORTEST, WINDOW_SECONDS, ServiceCounts, keys_and_values, probe_counts
 from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.subject import is_check
@@ -39,6 +40,8 @@ from fivenines_core.wire.marks import NEVER
 
 RECENT_SECONDS = 20
 """A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
+UNCOUNTED_SECONDS = 60.0
+"""Once no source of a service's traffic has been readable for this long, its last counts say nothing about it."""
 DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
 
@@ -64,13 +67,17 @@ class ServiceStates:
         do_canaries_report = at - canaries_reported_at <= BLIND_SECONDS
         counters_reported_at = evaluator.counters.counter_set.at if evaluator.counters else None
         do_counters_report = at - (counters_reported_at or NEVER) <= WINDOW_SECONDS[SHORTEST]
+        is_counted = [
+            do_counters_report and uncounted_seconds(evaluator, name, at) < UNCOUNTED_SECONDS
+            for name in catalogue.numbers
+        ]
         recent_counts = _recent_counts(
             evaluator,
             catalogue,
             counts,
             at,
             do_canaries_report=do_canaries_report,
-            do_counters_report=do_counters_report,
+            is_counted=is_counted,
         )
         recent_requests = counts.requests[SHORTEST].tolist()
         maintenance_windows = _Windows(evaluator, catalogue, at)
@@ -83,7 +90,7 @@ class ServiceStates:
             own_incidents = incidents.get(number, [])
             own_open = open_incidents(name, own_incidents, evaluator.jobs.jobs) if own_incidents else []
             requests = recent_requests[number]
-            has_recent_requests = do_counters_report and any(requests)
+            has_recent_requests = is_counted[number] and any(requests)
             is_only_a_job = settings is not None and not settings.is_measured
             self.facts.append(
                 ServiceFacts(
@@ -156,7 +163,7 @@ def _recent_counts(
     at: float,
     *,
     do_canaries_report: bool,
-    do_counters_report: bool,
+    is_counted: list[bool],
 ) -> list[RecentCounts]:
     """Return what each service's latest counts say, by service number."""
     size = len(catalogue.numbers)
@@ -176,7 +183,7 @@ def _recent_counts(
 
     is_probed_now = (at - last_probe_at <= stale_after) & do_canaries_report
     # A service that has probes is judged by them, and any other by its request counters.
-    is_reported_now = np.where(counts.is_probed, is_probed_now, do_counters_report)
+    is_reported_now = np.where(counts.is_probed, is_probed_now, np.array(is_counted, bool))
     are_current = is_reported_now & in_window.any(axis=1)
 
     # The shortest window spans five minutes, so an old success in it would hide an outage for that long. If there were

@@ -4,10 +4,8 @@ from collections.abc import Mapping
 
 from collector.scrape.replicas import INDISTINCT
 from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind
 
-UNREADABLE_SECONDS = 600.0
-"""Longer than a deployment's restart, and shorter than a restarted alarm engine waits for a trouble to be reported."""
 _READABLE = ("", "partial_response", INDISTINCT)
 """A partial response is counted, and indistinct replicas are a trouble of their own."""
 

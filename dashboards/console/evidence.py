@@ -21,7 +21,7 @@ FINDINGS = {
     "masked_by_retries": "Requests fail, but succeed when customers retry them",
     "not_covered": "Customers' requests fail where no canary probes",
     "slow": "Responses are slower than the objective",
-    "monitoring_blind": "No canary reports, so the state of the services is unknown",
+    "monitoring_blind": "No results arrive, so the state of the services is unknown",
     "canaries_in_trouble": "Only one location sees the failures",
     "durability": "Stored data is at risk; no requests fail yet",
 }

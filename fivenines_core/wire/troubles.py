@@ -6,6 +6,8 @@ from enum import StrEnum
 from fivenines_core.wire.traffic import TrafficSource
 
 TROUBLES_PATH = "/v1/troubles"
+UNREADABLE_SECONDS = 120.0
+"""A collector reports ``counters_unreadable`` once it has failed to read a source of traffic for this long."""
 
 
 class TroubleKind(StrEnum):

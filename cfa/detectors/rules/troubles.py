@@ -15,7 +15,8 @@ from cfa.incidents.lifecycle import (
     warning_example,
 )
 from cfa.messages.troubles import WORDING
-from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
+from fivenines_core.wire.incident import BlastRadius
+from fivenines_core.wire.troubles import UNREADABLE_SECONDS, Trouble, TroubleKind, service_component
 
 OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
 PAGING = frozenset({TroubleKind.CANNOT_STORE, TroubleKind.OUT_OF_FILES, TroubleKind.EVALUATION_FAILED})
@@ -23,6 +24,8 @@ RECOVERY_SECONDS = 30.0
 """A trouble must be over for this long, so that a disk at its limit gives one incident."""
 EVENT_SECONDS = 86_400.0
 """The ticket about an event stays open for this long."""
+STILL_WATCHED_SECONDS = 600.0
+"""The counters of a service that something else watches may be unreadable for this long, as during a deployment."""
 UNREPORTED_SECONDS = 900.0
 UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
 """After a restart, an incident waits this long for its components to report. A backup may be due only weekly."""
@@ -35,36 +38,71 @@ def current(reports: Iterable[Trouble], now: float) -> list[Trouble]:
 
 
 def evaluate(
-    reports: Sequence[Trouble], known: Sequence[Incident], *, now: float, watched_since: float
+    reports: Sequence[Trouble],
+    known: Sequence[Incident],
+    *,
+    now: float,
+    watched_since: float,
+    unwatched: Sequence[str] = (),
 ) -> list[IncidentEvent]:
     """Open, update and close the incidents about troubles.
 
     ``known`` holds the open incidents, and those closed since the oldest current trouble began. An incident that was
     resolved by hand opens again only for a trouble that begins later. ``watched_since`` is this engine's start.
+    ``unwatched`` names the services that have neither checks nor a readable source of traffic.
     """
     incidents = [incident for incident in known if incident.is_internal and "trouble" in incident.scope]
     events: list[IncidentEvent] = []
     for kind in TroubleKind:
         own = [incident for incident in incidents if incident.scope["trouble"] == kind]
-        closed_at = max((incident.closed_at or 0.0 for incident in own), default=0.0)
         troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
         incident = next((incident for incident in own if incident.state == "open"), None)
+        troubles = [trouble for trouble in troubles if _is_due(trouble, incident, unwatched, now)]
         unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
-            if any(trouble.since > closed_at for trouble in unexplained):
+            if not all(_was_resolved(trouble, own) for trouble in unexplained):
                 signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
-                events += open_incident(Detection(signal, kind.value, now, _details(unexplained)))
+                events += open_incident(Detection(signal, kind.value, now, _details(unexplained, unwatched)))
         elif troubles:
-            events += _update(incident, unexplained, now)
+            events += _update(incident, unexplained, unwatched, now)
         elif reason := _end_reason(kind, incident, reports, now, watched_since):
             events.append(close_incident(incident, now, reason))
     return events
 
 
+def _is_due(trouble: Trouble, incident: Incident | None, unwatched: Sequence[str], now: float) -> bool:
+    """Return whether a trouble belongs in an incident by now. ``incident`` is the open one of its kind."""
+    if trouble.kind is not TroubleKind.COUNTERS_UNREADABLE or _left_unwatched([trouble], unwatched):
+        return True
+    if incident and _is_named_in(trouble, incident):
+        return True
+    unreadable_since = trouble.since - UNREADABLE_SECONDS
+    return now - unreadable_since >= STILL_WATCHED_SECONDS
+
+
+def _was_resolved(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
+    """Return whether an incident about this trouble was closed while it lasted."""
+    return any(trouble.since <= (each.closed_at or 0.0) and _is_named_in(trouble, each) for each in incidents)
+
+
+def _is_named_in(trouble: Trouble, incident: Incident) -> bool:
+    return any(example.endpoint == trouble.component for example in incident.examples)
+
+
+def _components_of(service: str) -> set[str]:
+    return {service_component(service, "servers"), service_component(service, "clients")}
+
+
+def _left_unwatched(troubles: Iterable[Trouble], unwatched: Sequence[str]) -> set[str]:
+    """Return the services that are ``unwatched`` because of these troubles."""
+    unreadable = {trouble.component for trouble in troubles if trouble.kind is TroubleKind.COUNTERS_UNREADABLE}
+    return {service for service in unwatched if unreadable & _components_of(service)}
+
+
 def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
     """Return True if the trouble is that of a service whose checks have already found it down."""
     return any(
-        trouble.component in (service_component(service, "servers"), service_component(service, "clients"))
+        trouble.component in _components_of(service)
         for incident in incidents
         if incident.checks
         and (incident.state, incident.severity, incident.category) == ("open", "page", "availability")
@@ -72,14 +110,17 @@ def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
     )
 
 
-def _update(incident: Incident, troubles: Sequence[Trouble], now: float) -> list[IncidentEvent]:
-    """Add a further component, or a further event, to an open incident."""
+def _update(
+    incident: Incident, troubles: Sequence[Trouble], unwatched: Sequence[str], now: float
+) -> list[IncidentEvent]:
+    """Add a further component, event or unwatched service to an open incident."""
     named = {example.endpoint: example.at for example in incident.examples}
-    if all(
+    are_all_named = all(
         t.component in named and not (t.kind.notifies_each_report and t.since > named[t.component]) for t in troubles
-    ):
+    )
+    if are_all_named and _left_unwatched(troubles, unwatched) <= set(incident.blast_radius.tables):
         return []
-    details = _details(troubles)
+    details = _details(troubles, unwatched)
     reporting = {trouble.component for trouble in troubles}
     details["examples"] = (*details["examples"], *(e for e in incident.examples if e.endpoint not in reporting))
     details["first_failure_at"] = incident.first_failure_at
@@ -99,10 +140,14 @@ def _end_reason(
     return NOT_REPORTED if now - max(watched_since, incident.opened_at) >= timeout else None
 
 
-def _details(troubles: Sequence[Trouble]) -> IncidentDetails:
+def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentDetails:
     """Return an incident's details, with one example for each component."""
     first = troubles[0]
     summary = f"{WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
     details = internal_problem_details({"trouble": first.kind.value}, first.since, summary)
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in troubles)
+    services = _left_unwatched(troubles, unwatched)
+    details["blast_radius"] = BlastRadius(tables=tuple(sorted(services)))
+    if services:
+        details["finding"] = "monitoring_blind"  # which goes to every destination
     return details

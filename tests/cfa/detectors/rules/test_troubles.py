@@ -5,7 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from cfa.alerts.monitor import ServiceMonitor
+from cfa.config.destinations import Destination
 from cfa.delivery.planning import Planner
+from cfa.delivery.routes import Routes
 from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
 from cfa.engine.faults import HEALTHY_AFTER_SECONDS, FaultReporter
 from cfa.engine.troubles import TroubleMonitor
@@ -19,6 +21,8 @@ from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
 from tests.cfa.detectors.checks.story import Story, down
 
 GB = 10**9
+REST_OF_TEN_MINUTES = 480
+"""A collector reports unreadable counters after two minutes."""
 
 
 class Site:
@@ -27,6 +31,7 @@ class Site:
     def __init__(self):
         self.now, self.incidents, self.messages, self.keys = 1e9, {}, [], set()
         self.planner = Planner(("log",), "local")
+        self.unwatched = []
         self.restart()
 
     def restart(self):
@@ -37,7 +42,9 @@ class Site:
         """Let time pass, and return the headings of all messages so far."""
         self.now += seconds
         known = list(self.incidents.values())
-        for event in evaluate(self.board.reports(), known, now=self.now, watched_since=self.started_at):
+        for event in evaluate(
+            self.board.reports(), known, now=self.now, watched_since=self.started_at, unwatched=self.unwatched
+        ):
             self.incidents[event.incident.id] = event.incident
             for notification in self.planner.plan(event):
                 assert notification.key not in self.keys
@@ -63,7 +70,7 @@ def test_a_full_disk_is_one_page_however_many_components_report_it():
 def test_each_message_has_the_error_and_a_remedy(kind):
     site = Site()
     site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full")
-    site.wait(3)
+    site.wait(REST_OF_TEN_MINUTES if kind is TroubleKind.COUNTERS_UNREADABLE else 3)
     assert [fact.label for fact in site.messages[0].facts] == ["Collector", "Next"]
 
 
@@ -75,9 +82,45 @@ def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, 
     outage = story.sent[-1].incident
     site.incidents[outage.id] = outage
     site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
-    assert site.wait(3) == while_down
+    assert site.wait(REST_OF_TEN_MINUTES) == while_down
     site.incidents[outage.id] = close_incident(outage, site.now, RESOLVED).incident
     assert site.wait(3) == ["TICKET"]
+
+
+def site_with_unreadable(*services):
+    """Return a site whose only destination takes no ordinary tickets."""
+    site = Site()
+    pager = Destination(name="pager", kind="webhook", url="http://pager.example", severities=("page",))
+    site.planner = Planner(Routes({"pager": pager}), "local")
+    for service in services:
+        site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "timeout")
+    return site
+
+
+@pytest.mark.parametrize("watched_seconds", [0, 3600])
+def test_an_unwatched_service_is_one_ticket_to_every_destination(watched_seconds):
+    site = site_with_unreadable("api")
+    assert site.wait(watched_seconds) == []
+    site.unwatched = ["api"]
+    assert site.wait(3) == ["TICKET"]
+    assert "nothing watches api" in site.messages[0].title
+    assert site.wait(3600) == ["TICKET"]
+    site.unwatched = []
+    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    assert site.wait(30) == ["TICKET", "RESOLVED"]
+    assert len(site.incidents) == 1
+
+
+def test_a_watched_service_waits_ten_minutes_whatever_becomes_of_another():
+    site = site_with_unreadable("api", "shop")
+    site.unwatched = ["api"]
+    site.wait(3)
+    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    assert site.wait(30) == ["TICKET", "RESOLVED"]
+    site.wait(REST_OF_TEN_MINUTES - 34)
+    assert len(site.incidents) == 1
+    assert site.wait(1) == ["TICKET", "RESOLVED"]
+    assert [incident.state for incident in site.incidents.values()] == ["closed", "open"]
 
 
 def test_each_further_unreadable_service_is_announced_once():
@@ -85,7 +128,7 @@ def test_each_further_unreadable_service_is_announced_once():
     for count, number in enumerate([*range(25), 0], 1):
         site.board.clear(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"))
         site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
-        site.wait(3)
+        site.wait(REST_OF_TEN_MINUTES)
         assert site.wait(60) == ["TICKET"] * count
         assert site.messages[-1].facts[0].label == f"Service s{number}"
     for report in site.board.reports():
