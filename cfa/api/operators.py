@@ -16,12 +16,15 @@ from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.incident import Incident
+from cfa.incidents.search import names_part
 from cfa.incidents.silence import Mute, MuteKind
 from cfa.incidents.team_mutes import with_needs, with_teams
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
+from fivenines_core.model.subject import owner_of
 from fivenines_core.model.time_zones import canonical_time_zone
 from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody
 
@@ -74,7 +77,11 @@ class OperatorApi:
         body = await parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
         name = request.match_info["id"]
-        await self.submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=body.services))
+        services = body.services
+        if services and (incident := await self.find_incident(name)):
+            # A service has one alert for all its parts, so a part that fails stands for its service.
+            services = tuple(dict.fromkeys(owner_of(each) if names_part(incident, each) else each for each in services))
+        await self.submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services))
         return json_response(await self.incident_json(name) or {})
 
     async def find_incident(self, incident_id: str) -> Incident | None:
@@ -115,6 +122,7 @@ class OperatorApi:
         if kind == "silence" and not body.scope:
             raise RequestRejected(422, "bad_value", "give a scope to mute; for the whole region, use region=NAME")
         try:
+            scope = stored_scope({key: value for key, value in body.scope.items() if key != "team"})
             zone = (
                 canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None
             )
@@ -123,7 +131,7 @@ class OperatorApi:
         return Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
-            scope={key: value for key, value in body.scope.items() if key != "team"},
+            scope=with_services_of_parts(scope) if kind == "maintenance" else scope,
             operations=body.operations,
             severity=body.severity,
             starts_at=starts_at,

@@ -16,7 +16,7 @@ from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
 from cfa.engine.views import active_mutes, overview_of, untrusted_hosts
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
-from cfa.incidents.search import matches_search
+from cfa.incidents.search import matches_search, names_part
 from cfa.messages.view import incident_view
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
@@ -165,7 +165,7 @@ class ServicesApi:
                 is_kind
                 and (until is None or incident.episodes[0].first_failure_at <= until)
                 and (blips is None or incident.is_blip == (blips == "only"))
-                and (not service or service in self.catalogue.services_of(incident))
+                and (not service or service in self.catalogue.services_of(incident) or names_part(incident, service))
                 and matches_search(incident, text)
             )
 

@@ -41,8 +41,8 @@ def _rename_scope(renames: Renames, scope: dict[str, str]) -> dict[str, str]:
 
 def _rename_mute_scope(renames: Renames, scope: dict[str, str]) -> dict[str, str]:
     renamed = _rename_scope(renames, scope)
-    lists_several_services = "," in scope.get("service", "")
-    if lists_several_services:
-        patterns = patterns_in("service", scope["service"])
-        renamed["service"] = ",".join(renames.name(pattern) for pattern in patterns)
+    for key, value in scope.items():
+        patterns = patterns_in(key, value)
+        if len(patterns) > 1:
+            renamed[key] = ",".join(renames.name(pattern) for pattern in patterns)
     return renamed

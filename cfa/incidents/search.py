@@ -3,6 +3,8 @@
 import unicodedata
 
 from cfa.incidents.incident import Incident
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.subject import service_of
 
 
 def matches_search(incident: Incident, text: str) -> bool:
@@ -29,3 +31,16 @@ def _searched_texts(incident: Incident) -> list[str]:
 
 def _normalize(text: str) -> str:
     return unicodedata.normalize("NFKC", text).casefold()
+
+
+def names_part(incident: Incident, name: str) -> bool:
+    """Return whether ``name`` is a part, such as ``api/acme``, that the incident names as failed."""
+    if not service_of(name):
+        return False
+    named = {incident.scope.get("table"), *incident.blast_radius.tables}
+    for affected in incident.affected:
+        named.add(affected.scope.get("table"))
+        if traffic := affected.traffic:
+            parts = [*(part.name for part in traffic.worst_parts), *traffic.further_parts]
+            named.update(f"{affected.service}/{part}" for part in parts)
+    return counted_form(name) in named

@@ -9,7 +9,6 @@ notifies at once.
 """
 
 import glob
-import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
@@ -19,6 +18,7 @@ from typing import Literal, Self
 
 from cfa.incidents.incident import SEVERITY_ORDER, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
+from fivenines_core.model.part_scopes import parts_in, split_patterns
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import AffectedService, Severity
 from fivenines_core.wire.marks import MuteScope, ServiceName, Timestamp
@@ -62,7 +62,7 @@ class Mute:
     id: str
     kind: MuteKind
     scope: MuteScope
-    """Shell patterns (``*``, ``?``) by scope key. ``service`` may list several, with commas. Empty means everything."""
+    """Shell patterns (``*``, ``?``) by scope key. Commas separate several services or parts. Empty means everything."""
     operations: tuple[str, ...] = ()
     """If set, it covers only incidents that affect no other operations than these (``read``, ``write``)."""
     severity: Severity = "page"
@@ -179,14 +179,16 @@ def ids_covering_affected(
 
 
 def patterns_in(key: str, value: str) -> list[str]:
-    """Return the patterns in one value of a mute's scope. Commas outside brackets separate those of ``service``."""
-    if key != "service":
-        return [value]
-    return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)]
+    """Return the patterns in one value of a mute's scope. Commas outside brackets separate services or parts."""
+    if key == "service":
+        return split_patterns(value)
+    if key == "table":
+        return parts_in(value) or [value]
+    return [value]
 
 
 def exact_services(names: Collection[str]) -> str:
-    """Return the value of ``service`` that matches exactly these names."""
+    """Return the value of a scope that matches exactly these services, or these parts."""
     # A comma within a name is put in brackets, so that ``patterns_in`` does not split the name there.
     return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
@@ -230,8 +232,6 @@ def validate_mute(mute: Mute, at: float) -> str | None:
     if "partition" in mute.scope and "table" not in mute.scope:
         return "a partition is named together with its table: table=orders, partition=3"
     if mute.kind == "maintenance" and not set(mute.scope) & set(MAINTAINED_KEYS):
-        if service := service_of(mute.scope.get("table", "")):
-            return f"for work on one tenant or route, name its service too: service={service}"
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
     if mute.kind == "silence" and (mute.public_message or mute.exclude):
         return "a silence is neither announced nor excluded; use a maintenance window for public_message or exclude"

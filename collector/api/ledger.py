@@ -14,7 +14,7 @@ they were before later corrections. ``parts`` is a :data:`fivenines_core.model.p
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import partial
 from typing import Annotated, Any
 
@@ -30,6 +30,7 @@ from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from collector.queries.service_points import ServicePoints
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.part_scopes import stored_filter
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
 
@@ -103,7 +104,7 @@ class LedgerApi:
 def build_exclusion(request: ExclusionRequest, existing: list[Exclusion], *, at: float) -> Exclusion:
     """Build the record to store; an undoing copies the span and filter of its exclusion. Raises ValueError."""
     if request.undoes is None:
-        where: Mapping[str, str] = request.where
+        where = stored_filter(request.where)
         start, end = request.start, request.end
     else:
         undone = next((exclusion for exclusion in select_in_force(existing) if exclusion.id == request.undoes), None)

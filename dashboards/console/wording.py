@@ -10,6 +10,7 @@ from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting
+from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_monitoring import Target
 
@@ -190,6 +191,7 @@ def scope(parts: Mapping[str, str]) -> str:
     """Format a scope, widest element first: ``{"zone": "az1"}`` → zone az1."""
     if not parts:
         return "somewhere"
+    parts = typed_scope(parts)
     known = [key for key in SCOPE_LABELS if key in parts]
     unknown = sorted(set(parts) - set(SCOPE_LABELS))
     return " × ".join(f"{SCOPE_LABELS.get(key, key)} {parts[key].replace(',', ', ')}" for key in [*known, *unknown])

@@ -93,9 +93,11 @@ async function act(action, done, form) {
 async function plan(form) {
   const { kind, name: typed, exclude, ...rest } = fields(form);
   const name = typed.trim();
-  for (const service of kind === "service" && !/[*?[]/.test(name) ? name.split(/\s*,\s*/) : []) {
-    const response = await fetch(`${ROOT}services/${encodeURIComponent(service)}`, { method: "HEAD" });
-    if (response.status === 404) throw new Error(`there is no service "${service}"`);
+  for (const each of kind === "service" && !/[*?[]/.test(name) ? name.split(/\s*,\s*/) : []) {
+    const [service, part] = each.split(/\/(.*)/);
+    const page = encodeURIComponent(service) + (part ? `/part?part=${encodeURIComponent(part)}` : "");
+    const response = await fetch(`${ROOT}services/${page}`, { method: "HEAD" });
+    if (response.status === 404) throw new Error(`there is no ${part ? "part" : "service"} "${each}"`);
   }
   const created = await post("api/maintenance", { ...rest, exclude: Boolean(exclude), scope: { [kind]: name } });
   if (created) showWindowReaders(form, created);

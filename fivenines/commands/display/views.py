@@ -23,6 +23,7 @@ from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.service_detail import counts_heading, traffic_label
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent, duration, local_time
+from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
@@ -278,7 +279,7 @@ def format_timestamp(at: float | None, time_zone: str = "UTC") -> str:
 
 def format_scope(scope: dict[str, str]) -> str:
     """Format a scope like ``zone=az1 endpoint=fips``."""
-    return " ".join(f"{key}={value}" for key, value in scope.items()) or "everything"
+    return " ".join(f"{key}={value}" for key, value in typed_scope(scope).items()) or "everything"
 
 
 def incident_text(incident: Incident, width: int = 10_000) -> str:

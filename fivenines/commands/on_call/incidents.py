@@ -18,6 +18,7 @@ from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
@@ -37,7 +38,10 @@ ActionArgument = Annotated[
 ]
 ServiceOption = Annotated[
     list[str] | None,
-    names_option("--service", "Only incidents of this service. With ack: only these, as in blog,shop."),
+    names_option(
+        "--service",
+        "Only incidents of this service, or of a part such as api/acme. With ack: only these, as in blog,shop.",
+    ),
 ]
 StateOption = Annotated[
     Literal["open", "closed", "all"],
@@ -175,7 +179,8 @@ def _update(
     as_json: bool,
 ) -> None:
     updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text), services)
-    _print_confirmation(updated, CONFIRMATIONS[action] + (f" {','.join(services)} in" if services else ""), as_json)
+    whole_services = ",".join(dict.fromkeys(map(owner_of, services)))
+    _print_confirmation(updated, CONFIRMATIONS[action] + (f" {whole_services} in" if services else ""), as_json)
 
 
 def _publish(client: AlarmEngineClient, name: str, *, by: str | None, text: str, to: list[str], as_json: bool) -> None:

@@ -45,6 +45,8 @@ from fivenines.commands.shared.options_operators import (
 )
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
+from fivenines_core.model.part_scopes import parts_in
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 
@@ -139,16 +141,26 @@ def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
     start, end = _span_of(request)
     if not start < end <= time.time():
         return
-    filters = _ledger_filter(request["scope"]) if _fits_ledger(request["scope"]) else {"service": "NAME"}
-    options = filters | {
+    options = {
         "start": format_time(start, zone),
         "end": format_time(end, zone),
         "reason": request["comment"] or "maintenance",
     }
-    words = " ".join(f"--{name} {shlex.quote(value)}" for name, value in options.items())
-    fail(
-        f"That window is over already. To take its downtime out of the figures, run:\nfivenines ledger exclude {words}"
-    )
+    lines = ["That window is over already. To take its downtime out of the figures, run:"]
+    for filters in _suggested_filters(request["scope"]):
+        words = " ".join(f"--{name} {shlex.quote(value)}" for name, value in (filters | options).items())
+        lines.append(f"fivenines ledger exclude {words}")
+    fail("\n".join(lines))
+
+
+def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:
+    """Return the filters of the exclusions that stand for a scope. The user must fill in ``NAME`` for a pattern."""
+    if _fits_ledger(scope):
+        return [_ledger_filter(scope)]
+    # Without its tenant, check or zone, the exclusion would erase the downtime of the others too.
+    parts = [part if _is_exact(part) else f"{owner_of(part)}/NAME" for part in parts_in(scope.get("table", ""))]
+    narrowing: dict[str, str] = {key: scope[key] for key in ("endpoint", "zone") if key in scope}
+    return [{"service": name, **narrowing} for name in parts or ["NAME"]]
 
 
 def _print_window(created: Mute, scope: dict[str, str], zone: ZoneInfo) -> None:
@@ -223,7 +235,11 @@ def _exclude_window(instance: Instance, request: dict[str, Any], scope: dict[str
 
 def _fits_ledger(scope: dict[str, str]) -> bool:
     """Return whether a scope is one exact service, zone or host. The ledger has no filter for any other."""
-    return len(scope) == 1 and all(name and set(name).isdisjoint("*?[,") for name in _ledger_filter(scope).values())
+    return len(scope) == 1 and all(map(_is_exact, _ledger_filter(scope).values()))
+
+
+def _is_exact(name: str) -> bool:
+    return bool(name) and set(name).isdisjoint("*?[,")
 
 
 def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:

@@ -23,10 +23,11 @@ from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
 from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters, suggest_names
-from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
+from fivenines.commands.shared.options_operators import escape_invalid_utf8, format_scope, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
+from fivenines_core.model.part_scopes import stored_filter, typed_scope
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 if TYPE_CHECKING:
@@ -136,7 +137,7 @@ def repair(
 def exclude(
     start: Annotated[Time | None, time_option("--start", "The start, such as 'yesterday 14:00' in time_zone, or 2026-11-24T12:00:00Z. A date without a zone is UTC.", dates_are_utc=True)] = None,
     end: Annotated[Time | None, time_option("--end", "The end, written like --start.", dates_are_utc=True)] = None,
-    service: Annotated[str | None, typer.Option("--service", help="Only this service: its checks and its requests.")] = None,
+    service: Annotated[str | None, typer.Option("--service", help="Only this service, with all its tenants, or only one part of it, such as api/acme.")] = None,
     zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
     endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
     host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
@@ -163,7 +164,10 @@ def exclude(
         fail("fivenines ledger exclude: say why with --reason")
     request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
     options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
-    filters = {name: value for name, value in options.items() if value is not None}
+    try:
+        filters = stored_filter({name: value for name, value in options.items() if value is not None})
+    except ValueError as error:
+        fail(f"fivenines ledger exclude: {error}")
     if undo is not None and not (start or end or filters):
         exclusion_id = _submit_exclusion(settings, request | {"undoes": undo})
         answer = f"exclusion {exclusion_id}: undoes {undo}; that time counts again"
@@ -174,7 +178,7 @@ def exclude(
             _check_filters(settings, filters, start_at, end_at)
         exclusion_id = _submit_exclusion(settings, request | {"start": start_at, "end": end_at, "where": filters})
         answer = (
-            f"exclusion {exclusion_id}: {format_time_range(start_at, end_at, time_zone)}\n"
+            f"exclusion {exclusion_id}: {format_time_range(start_at, end_at, time_zone)}, for {format_scope(filters)}\n"
             "Downtime in exactly that span no longer counts. Counts of requests are left out in whole five minutes.\n"
             f"To take it back: fivenines ledger exclude --undo {exclusion_id} --reason mistake"
         )
@@ -201,7 +205,14 @@ def _check_filters(settings: "Config", filters: dict[str, str], start: float, en
 
 @ledger.command("availability")
 def availability(
-    table: Annotated[str | None, typer.Option("--table", help="Only this table. Default: all.")] = None,
+    table: Annotated[
+        str | None,
+        typer.Option(
+            "--table",
+            "--service",
+            help="Only this table, this part such as api/acme, or this service's checks. Default: all.",
+        ),
+    ] = None,
     days: Annotated[
         Duration, duration_option("--days", "Number of days back from now, or a duration like 1w.", unit="d")
     ] = DEFAULT_DAYS,
@@ -284,7 +295,7 @@ def _list_exclusions(settings: "Config", as_json: bool) -> None:
             if exclusion["undoes"]
             else f"{format_time(exclusion['start'], zone)} – {format_time(exclusion['end'], zone)}"
         )
-        filters = " ".join(f"{name}={value}" for name, value in exclusion["where"].items()) or "everything"
+        filters = " ".join(f"{name}={value}" for name, value in typed_scope(exclusion["where"]).items()) or "everything"
         state = "" if exclusion["in_force"] or exclusion["undoes"] else " (undone)"
         typer.echo(
             escape_for_terminal(

@@ -64,8 +64,6 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
-        if key == "service" and "/" in pattern:
-            fail(f"{pattern!r} is a part of a service. Write --scope table={pattern} for it.")
         tables = table_names(client, pattern) if key in ("table", "service") else set()
         names_with_counts = {service for table in tables if (service := service_of(table))}
         names_with_counts |= tables if key == "table" else set()
@@ -135,6 +133,8 @@ def _matches_any(pattern: str, names: Collection[str]) -> bool:
 
 def _report_unknown(key: str, value: str, names: Collection[str] | None) -> None:
     """Exit with an error for an unknown value, or only warn if there is no complete list of ``names``."""
+    if key == "table" and service_of(value):
+        key = "part"
     if names is not None:
         fail(
             f"No {key} is called {value!r}. {suggest_names(value, names)} For one that will exist later, add --anyway."

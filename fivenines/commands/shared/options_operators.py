@@ -14,6 +14,7 @@ from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option
 from fivenines.commands.shared.output import fail, print_json
 from fivenines.commands.shared.time_forms import parse_time
 from fivenines_core.model.name_lists import split_names
+from fivenines_core.model.part_scopes import stored_scope, typed_scope
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
 CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")]
@@ -22,7 +23,7 @@ ScopeOption = Annotated[
     typer.Option(
         "--scope",
         metavar="KEY=VALUE",
-        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
+        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, service=api/acme, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
     ),
 ]
 ForOption = Annotated[Duration | None, duration_option("--for", "How long it lasts, such as 30m or 2h.")]
@@ -67,12 +68,15 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
         elif scope.setdefault(key, value) != value:
             hint = "Run the command once for each, or use a pattern such as zone=az[12]."
             fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
-    return scope
+    try:
+        return stored_scope(scope)
+    except ValueError as error:
+        fail(f"--scope: {error}")
 
 
 def format_scope(scope: dict[str, str]) -> str:
     """Format a scope like ``service shop and zone az1``."""
-    return " and ".join(f"{key} {name}" for key, name in scope.items()) or "everything"
+    return " and ".join(f"{key} {name}" for key, name in typed_scope(scope).items()) or "everything"
 
 
 def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None, zone: tzinfo) -> dict[str, float]:
