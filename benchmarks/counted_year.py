@@ -9,7 +9,6 @@ all gates, ten seconds by ten seconds, from five minutes before until nothing is
 
 from dataclasses import dataclass, field
 from math import log
-from typing import ClassVar
 
 import numpy as np
 
@@ -33,6 +32,9 @@ SERIES = [
 RATES = np.full(2 * TABLES, 4)
 """Requests a second of each series: so few that a fail-over is just enough evidence, and a failure or two by chance soon after it a large share."""
 
+SUMS = 2
+"""The sums that are judged beside the series: all reads, and all writes."""
+
 WEEK = 7 * 86_400
 FAIL_OVER_SECONDS = (3.0, 5.0)
 LEAD_TICKS = 30
@@ -47,9 +49,6 @@ class Stack:
 
     :meth:`live` counts ``tickets`` and ``pages`` and keeps what was ``told``.
     """
-
-    SUMS: ClassVar[int] = 2
-    """The sums that are judged beside the series: all reads, and all writes."""
 
     rng: np.random.Generator
     weeks: int = 52
@@ -92,10 +91,10 @@ class Stack:
 
     def suspicious(self) -> list[int]:
         """Ticks in which a row's evidence may be enough, be it only together with all others."""
-        judged_rates = np.concatenate([RATES, RATES.reshape(-1, self.SUMS).sum(axis=0)])
-        sides, sums = np.unique(self.tick * self.SUMS + self.row % self.SUMS, return_inverse=True)
-        tick = np.concatenate([self.tick, sides // self.SUMS])
-        row = np.concatenate([self.row, len(RATES) + sides % self.SUMS])
+        judged_rates = np.concatenate([RATES, RATES.reshape(-1, SUMS).sum(axis=0)])
+        sides, sums = np.unique(self.tick * SUMS + self.row % SUMS, return_inverse=True)
+        tick = np.concatenate([self.tick, sides // SUMS])
+        row = np.concatenate([self.row, len(RATES) + sides % SUMS])
         bad = np.concatenate([self.bad, np.bincount(sums, self.bad).astype(np.int64)])
         # All weeks at once: the k-th failing tick of each row and week.
         place = tick * TICK_SECONDS // WEEK * len(judged_rates) + row
@@ -129,7 +128,7 @@ class Stack:
             ticks, failed = self._next_step(tick, is_calm=not counters.alerts.open)
             tick += ticks
             at = BEGIN + tick * TICK_SECONDS
-            counters.ingest(counted_entry(SERIES, at - 1, ticks, failed))
+            counters.ingest(_entry(at - 1, ticks, failed))
             self._record(judgement.triage.process_events(counters.evaluate(at)) + judgement.triage.review_all(at))
         return tick
 
@@ -160,10 +159,10 @@ def _judgement(allowed: float) -> Evaluator:
     return judgement
 
 
-def counted_entry(all_series: list[Series], at: int, ticks: int, failed: dict[int, int]) -> FeedEntry:
+def _entry(at: int, ticks: int, failed: dict[int, int]) -> FeedEntry:
     """What the router counted in so many ticks."""
     readings = []
-    for row, (series, rate) in enumerate(zip(all_series, RATES.tolist(), strict=True)):
+    for row, (series, rate) in enumerate(zip(SERIES, RATES.tolist(), strict=True)):
         bad = failed.get(row, 0)
         counts = {Outcome.SUCCESS: rate * TICK_SECONDS * ticks - bad, Outcome.SERVER_FAULT: bad}
         readings.append(Reading(series=series, at=at, counts=counts, covered_seconds=ticks * TICK_SECONDS))

@@ -1,12 +1,13 @@
 """Give each failure of a service's traffic its own scope, which mutes and routes look at (pure)."""
 
+import fnmatch
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from collections.abc import Set as AbstractSet
 
 from cfa.config import CfaConfig
 from cfa.detectors.traffic.report import TrafficFailure
-from cfa.incidents.silence import Mute, matches
+from cfa.incidents.silence import Mute, matches, patterns_in
 from fivenines_core.model.subject import part_of, service_of
 
 MAX_LISTED_PARTS = 20
@@ -20,7 +21,8 @@ def scope_of_part(service: str, part: str) -> dict[str, str]:
 
 def routed_parts(config: CfaConfig) -> defaultdict[str, set[str]]:
     """Return the parts that a route or an escalation names, by service."""
-    names = [name for route in config.routes for name in (*route.tables, *route.scope.get("table", ()))]
+    names = [name for route in config.routes for name in route.tables]
+    names += [name for route in config.routes for key in ("service", "table") for name in route.scope.get(key, ())]
     names += [name for escalation in config.escalations for name in escalation.services]
     parts = defaultdict(set)
     for name in names:
@@ -44,9 +46,10 @@ def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], reg
         pattern = mute.scope.get("table")
         if pattern is None or matches("table", pattern, service):
             continue
-        for part in parts:
-            if mute.applies_to(
-                "page", ("read",), {"region": region, "service": service, **scope_of_part(service, part)}
-            ):
-                muted.add(part)
+        # Of 10,000 tenants, only those with a matching name are looked at closely.
+        names = [f"{service}/{part}" for part in parts]
+        matching = {name for each in {pattern, *patterns_in("table", pattern)} for name in fnmatch.filter(names, each)}
+        for name in matching:
+            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": name}):
+                muted.add(part_of(name))
     return muted

@@ -92,6 +92,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
         if any(failure.severity == "page" and not failure.is_muted for failure in self.failures):
             self._leave_out_muted()
+        elif self.left_out:
+            # A balancer's echo is muted only once the last part that is not has recovered.
+            self.left_out |= {failure.key for failure in self.failures if failure.is_muted and failure.echo_of}
         self._record_ends([failure for failure in report.failures if failure.key not in self.left_out])
 
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]

@@ -233,7 +233,8 @@ def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[
     for key, values in route.scope.items():
         if key not in scope:
             return False
-        if "*" not in values and scope[key] not in values:
+        names_part = key == "service" and scope.get("table") in values
+        if "*" not in values and scope[key] not in values and not names_part:
             return False
     # Despite its name, ``route.tables`` lists services as well as database tables.
     return _names_any(route.tables, [scope.get("table", ""), *further_tables])

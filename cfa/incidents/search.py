@@ -39,7 +39,7 @@ def names_part(incident: Incident, name: str) -> bool:
         return False
     named = {incident.scope.get("table"), *incident.blast_radius.tables}
     for affected in incident.affected:
-        named.add(affected.scope.get("table"))
+        named.update(scope.get("table") for scope in affected.failure_scopes)
         if traffic := affected.traffic:
             parts = [*(part.name for part in traffic.worst_parts), *traffic.further_parts]
             named.update(f"{affected.service}/{part}" for part in parts)

@@ -52,7 +52,7 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
             continue
         scope = {key: values[0] for key, values in route.scope.items() if values}
         if "endpoint" in scope:
-            endpoints = _endpoints_that_can_fail_alone(route, cfa)
+            endpoints = _known_endpoints(route, cfa)
             if not endpoints:
                 continue
             scope["endpoint"] = endpoints[0]
@@ -69,20 +69,13 @@ def _has_tables(cfa: CfaConfig) -> bool:
     return not cfa.inventory.services or bool(cfa.inventory.endpoints or cfa.counters_feed)
 
 
-def _endpoints_that_can_fail_alone(route: Route, cfa: CfaConfig) -> list[str]:
-    """Return those of a route's values of ``endpoint`` that the scope of an incident can have.
-
-    If a service's only check fails, the scope names the service instead.
-    """
-    services = cfa.inventory.services.values()
-    only_checks = {check for service in services if len(service.checks) == 1 for check in service.checks}
-    other_checks = {check for service in services if len(service.checks) > 1 for check in service.checks}
-    names = [name for name in route.scope["endpoint"] if name not in only_checks]
+def _known_endpoints(route: Route, cfa: CfaConfig) -> list[str]:
+    """Return those of a route's values of ``endpoint`` that name something that can fail."""
+    names = list(route.scope["endpoint"])
     if _has_tables(cfa):
         return names
-    if "*" in names:
-        return sorted(other_checks)
-    return [name for name in names if name in other_checks]
+    checks = {check for service in cfa.inventory.services.values() for check in service.checks}
+    return sorted(checks if "*" in names else checks.intersection(names))
 
 
 def _subjects_of(route: Route) -> list[str]:
@@ -144,8 +137,8 @@ def unreachable_destinations(tree: Node, cfa: CfaConfig) -> Iterator[str]:
 
 def _remedy(destination: str, cfa: CfaConfig) -> str:
     routes_by_endpoint = (route for route in cfa.routes if destination in route.to and route.scope.get("endpoint"))
-    if any(not _endpoints_that_can_fail_alone(route, cfa) for route in routes_by_endpoint):
-        return "a route's endpoint must name one of a service's several checks, so correct the name or route by service"
+    if any(not _known_endpoints(route, cfa) for route in routes_by_endpoint):
+        return "a route's endpoint must name a check, so correct the name or route by service"
     return "name it in a route that fits a service, in an escalation or as a fallback"
 
 

@@ -12,6 +12,7 @@ from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.count_recovery import clear_ratio, rules_out
 from cfa.statistics.impact import IGNORED_BURST_SECONDS
+from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.shares import evidence_against
 from cfa.uptime.counted_downtime import GAP_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -146,7 +147,9 @@ class Failure(msgspec.Struct, kw_only=True):
         share = max(self.recent_share, min(self.limit, self.counted.share))
         quiet = self.quiet
         if self._quiet_seconds >= MAX_QUIET_SECONDS and not quiet.bad:
-            is_luck = (1 - share) ** quiet.good > RARE_RECOVERY_CHANCE
+            # A failure is found at its worst moment, so a few failed requests overstate its share.
+            least_share, _ = jeffreys_interval(self.counted.bad, self.counted.requests)
+            is_luck = (1 - min(share, least_share)) ** quiet.good > RARE_RECOVERY_CHANCE
             if not is_luck:
                 return True
         if evidence_against(share, quiet.share, quiet.requests) < RECOVERY_EVIDENCE:

@@ -25,6 +25,8 @@ ALLOWED_FACTOR = 2
 REVIEW_SECONDS = 60.0
 WAIT_SECONDS = 120.0
 """A subject is listed only after this long, so that a failure which is about to page gets no ticket first."""
+NEWLY_DEAD_WAIT_SECONDS = 600.0
+"""A part with a request a minute takes longer to page."""
 HOUR_SECONDS = 3_600
 
 
@@ -67,7 +69,7 @@ class StandingErrors(msgspec.Struct):
             is_undecided |= bool(undecided)
             self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
             for subject, each in errors.items():
-                if subject in source.subjects.standing or now - self.found_at[name][subject] >= WAIT_SECONDS:
+                if now - self.found_at[name][subject] >= _wait_seconds(each, source.subjects):
                     listed.append(each)
         if listed:
             return _report(listed, sources, now)._replace(moved_count=moved_count)
@@ -75,6 +77,13 @@ class StandingErrors(msgspec.Struct):
             return None
         has_successes = any(now - source.succeeded_at < HOUR_SECONDS for source in sources.values())
         return StandingReport(description=None, has_successes=has_successes)
+
+
+def _wait_seconds(errors: _Errors, subjects: Subjects) -> float:
+    if errors.subject in subjects.standing:
+        return 0.0
+    has_just_died = errors.is_dead and subjects.usual.of(errors.subject) < NEVER_USUAL_SHARE
+    return NEWLY_DEAD_WAIT_SECONDS if has_just_died else WAIT_SECONDS
 
 
 def _errors_of(

@@ -4,9 +4,9 @@ from tests.worlds.planted.fault import Fault
 
 FAULTS = {
     "traffic_ignores_page_after": Fault(
-        "cfa.detectors.traffic.service:ServiceTraffic.tick",
-        "service.page_after_seconds",
-        "None",
+        "cfa.detectors.traffic.service:ServiceTraffic.policy",
+        "max(TRAFFIC_WAIT_SECONDS, page_after_seconds)",
+        "TRAFFIC_WAIT_SECONDS",
     ),
     "traffic_of_a_lone_client_pages": Fault(
         "cfa.detectors.traffic.places:Places.lone_client",
@@ -19,8 +19,8 @@ FAULTS = {
         "0",
     ),
     "traffic_never_gets_worse": Fault(
-        "cfa.alerts.traffic_worsening:TrafficWorsening._follow",
-        'failure.severity == "page"',
+        "cfa.alerts.coverage:Coverage.as_failures",
+        "each.news and each.is_failing",
         "False",
     ),
     "traffic_outlasts_its_cause_at_once": Fault(

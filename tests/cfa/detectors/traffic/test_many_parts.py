@@ -1,10 +1,9 @@
-"""Services with more tenants than can each have an open failure."""
+"""Services with a hundred tenants or more."""
 
 import numpy as np
 import pytest
 
 from cfa.detectors.counters.request_failures import MAX_SUBJECTS
-from cfa.detectors.traffic import new_failures
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory
@@ -60,8 +59,7 @@ class ManyTenants(TrafficStory):
 
 
 @pytest.fixture
-def story(monkeypatch):
-    monkeypatch.setattr(new_failures, "MAX_FAILURES", 8)
+def story():
     story = ManyTenants(100)
     story.serve(30)
     return story
@@ -87,7 +85,6 @@ def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
 @pytest.mark.parametrize("share", [1.0, 0.3, 0.05])
 def test_an_outage_of_all_is_one_page_and_stray_failures_do_not_bring_it_back(story, share):
     story.serve(120, share)
-    assert len(story.servers.failures) <= 2 * new_failures.MAX_FAILURES
     story.serve(10, share / 2)
     story.serve(120)
     story.serve(10, last=0.15)
@@ -98,9 +95,8 @@ def test_an_outage_of_all_is_one_page_and_stray_failures_do_not_bring_it_back(st
 
 @pytest.mark.slow
 @pytest.mark.parametrize("afterwards", [1.0, 0.3])
-def test_there_is_no_all_clear_while_a_tenant_that_had_no_room_still_fails(story, afterwards):
+def test_there_is_no_all_clear_while_a_tenant_outlasts_an_outage_of_all(story, afterwards):
     story.serve(60, 1.0, last=0.7)
-    assert "t99" not in story.servers.failures
     story.serve(10, 0.5, last=0.5)
     story.serve(180, last=afterwards)
     assert story.pages_and_all_clears() == ["trigger"]
@@ -111,7 +107,6 @@ def test_there_is_no_all_clear_while_a_tenant_that_had_no_room_still_fails(story
 @pytest.mark.slow
 def test_a_tenant_that_goes_down_during_an_acknowledged_general_failure_pages(story):
     story.serve(300, 0.05, last=0.0)
-    assert len(story.servers.failures) >= new_failures.MAX_FAILURES
     story.acknowledge()
     story.serve(90, 0.05, last=1.0)
     assert len(story.pages()) == 2
@@ -132,9 +127,8 @@ def test_a_service_says_that_parts_overflow_until_the_limit_is_raised(story):
 
 
 @pytest.mark.slow
-def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
+def test_a_tenant_that_outlasts_an_outage_of_all_is_charged_from_its_first_failure(story):
     story.serve(120, 1.0, last=0.8)
-    assert "t99" not in story.servers.failures
     story.serve(60, last=1.0)
     story.serve(60)
     outages = story.evaluator.recorder.outages["api"].values()
@@ -143,7 +137,7 @@ def test_a_tenant_that_gets_room_late_is_charged_from_its_first_failure(story):
 
 
 @pytest.mark.slow
-def test_a_tenant_that_gave_up_while_it_had_no_room_does_not_page_with_its_next_failure(story):
+def test_a_tenant_that_gave_up_during_an_outage_of_all_does_not_page_with_its_next_failure(story):
     story.serve(60, 1.0, last=0.7)
     gone = story.tenants.pop()
     story.serve(60)
@@ -157,7 +151,7 @@ def test_a_page_about_other_does_not_call_it_a_tenant_and_names_the_limit(story)
     story.tenants[-1] = "other"
     story.serve(60, last=1.0)
     text = story.text(story.sent[0])
-    assert "fail for the tenants counted as “other”" in text
+    assert "the tenants counted as “other” are down" in text
     assert "parts_max" in text
 
 
@@ -166,7 +160,7 @@ def test_a_page_for_several_services_names_the_worst_tenants_of_each():
     story = TrafficStory({"api": ALL_THREE | {"needs": "billing"}, "billing": ALL_THREE})
     story.play(30)
     story.play(60, lambda stream: float(stream.service == "billing" or stream.part != "acme"))
-    assert "(birch 100 %, elm 100 %)" in story.text(story.sent[-1])
+    assert "tenants birch and elm are down" in story.text(story.sent[-1])
 
 
 @pytest.mark.slow
@@ -195,12 +189,11 @@ def test_a_restart_during_an_outage_of_all_sends_no_second_page(story):
 
 
 @pytest.mark.slow
-def test_there_is_no_all_clear_when_the_tenants_that_took_all_the_room_recover():
+def test_there_is_no_all_clear_when_a_shard_recovers_and_another_tenant_still_fails():
     story = ManyTenants(1000)
     one_shard = [1.0] * 600 + [0.0] * 400
     story.serve(20)
     story.serve(60, one_shard)
     story.serve(30, one_shard, last=1.0)
-    assert "t999" not in story.servers.failures
     story.serve(60, last=1.0)
     assert "resolve" not in story.kinds()

@@ -1,0 +1,85 @@
+"""Errors that do not page have one ticket, which neither becomes a page nor hides one."""
+
+import pytest
+
+from cfa.services.open_incidents import open_incidents
+from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
+
+pytestmark = pytest.mark.slow
+DAY = 24 * HOUR
+
+
+def test_the_usual_errors_are_one_ticket_that_is_updated_daily_and_ends_with_them():
+    story = BusyService(sample_seconds=60)
+    story.serve(DAY + HOUR)
+    assert story.kinds() == ["ticket", "ticket"]
+    assert len({sent.incident.id for sent in story.sent}) == 1
+    assert not any(each.fails for each in open_incidents("api", story.evaluator.incidents(), {}))
+    story.background = 0
+    story.sample_seconds = 600
+    story.serve(DAY + HOUR)
+    assert story.sent[-1].incident.closed_reason == "recovered"
+
+
+def test_a_rare_route_that_dies_is_named_within_the_hour_and_shown_as_down():
+    story = BusyService(PER_SECOND | {"export": 1 / 300}, sample_seconds=60)
+    story.serve(2 * HOUR)
+    while story.evaluator.traffic.fault_of_part("api", "export") != "failing":
+        story.serve(60, export=1)
+    story.serve(HOUR, export=1)
+    assert story.kinds() == ["ticket", "ticket"]
+    assert "export 100 %" in story.text(story.sent[-1])
+
+
+@pytest.mark.parametrize("fault", [{"everybody": 1}, {"elm": 1}])
+def test_the_failed_requests_of_an_outage_open_no_ticket(fault):
+    story = BusyService(settings=BALANCER)
+    story.background = 0.00002
+    story.serve(60)
+    story.serve(400, **fault)
+    story.serve(900)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
+def test_a_ticket_that_is_resolved_by_hand_stays_away_for_the_day():
+    story = BusyService(sample_seconds=60)
+    story.serve(600)
+    story.act("resolve", story.sent[0].incident.id)
+    story.serve(HOUR)
+    assert [sent.incident.state for sent in story.sent] == ["open", "closed"]
+
+
+@pytest.mark.parametrize("settings", [{}, BALANCER])
+def test_a_part_that_has_always_failed_moves_to_the_ticket_and_hides_nothing(settings):
+    story = BusyService(settings=settings, sample_seconds=30)
+    story.always = {"elm": 1}
+    story.serve(120)
+    story.acknowledge()
+    story.serve(HOUR + 300)
+    assert story.headlines() == ["PAGE api: tenant elm is down", "CLOSED"]
+    assert "not fixed" in story.text(story.about_pages()[-1])
+    assert "elm 100 %" in story.text(story.tickets()[-1])
+    assert story.evaluator.traffic.fault_of_part("api", "elm") == "failing"
+
+    story.serve(2 * HOUR)
+    story.serve(120, 0.03)
+    story.serve(300, elm=0)
+    assert [sent.notify for sent in story.about_pages()[2:]] == ["trigger", "resolve"]
+    story.serve(120, elm=1)
+    assert story.headlines()[4:] == ["PAGE api: tenant elm is down"]
+
+
+@pytest.mark.parametrize(
+    ("part", "is_taken", "moves"), [("elm", True, True), ("elm", False, False), ("birch", True, False)]
+)
+def test_only_an_acknowledged_failure_of_under_a_tenth_moves_after_a_day(part, is_taken, moves):
+    story = BusyService(sample_seconds=60)
+    story.serve(600)
+    story.serve(180, **{part: 1})
+    if is_taken:
+        story.acknowledge()
+    story.sample_seconds = 1_800
+    story.serve(DAY - HOUR, **{part: 1})
+    assert len(story.headlines()) == 1
+    story.serve(2 * HOUR, **{part: 1})
+    assert story.headlines()[1:] == (["CLOSED"] if moves else [])

@@ -1,0 +1,140 @@
+"""Which failures of real requests page, how soon, and when they end."""
+
+from dataclasses import replace
+
+import pytest
+
+from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import PartReadings, Series
+from tests.cfa.detectors.traffic.busy_service import HOUR, PER_SECOND, BusyService
+from tests.cfa.world import START
+
+slow = pytest.mark.slow
+
+
+def seconds_to_page(story, seconds, *everybody, **by_part):
+    began = story.second
+    story.serve(seconds, *everybody, **by_part)
+    return next((second - began for second in story.pages() if second > began), None)
+
+
+def test_a_page_names_the_tenants_their_cost_and_the_status():
+    story = BusyService()
+    story.serve(30)
+    story.serve(40, dogwood=1, elm=1)
+    title, lead, cost, *_ = story.text(story.sent[0]).splitlines()
+    assert title == "PAGE api: tenants dogwood and elm are down"
+    assert "(35 s): 100 % of their requests" in lead
+    assert lead.endswith("mostly HTTP 503. Seen by servers.")
+    assert cost == "Cost so far: dogwood 35 s of its 4 min 19 s; the service 3 s"
+    story.serve(20, elm=1)
+    story.serve(60)
+    assert "tenants dogwood and elm" in story.text(story.about_pages()[-1])
+
+
+@slow
+@pytest.mark.parametrize(
+    ("share", "earliest", "latest"), [(0.03, 30, 40), (0.011, 100, 300), (0.005, 600, 900), (0.002, 2_400, HOUR)]
+)
+def test_a_milder_failure_of_the_service_pages_later(share, earliest, latest):
+    story = BusyService({"acme": 500, "birch": 500})
+    story.background = 0.00005
+    story.serve(HOUR + 60)
+    assert earliest <= seconds_to_page(story, latest, share) <= latest
+
+
+@slow
+def test_a_route_with_a_request_a_minute_pages_within_a_quarter_of_an_hour():
+    story = BusyService(PER_SECOND | {"export": 1 / 50})
+    story.serve(600)
+    assert 300 <= seconds_to_page(story, 900, export=1) <= 900
+    assert story.headlines() == ["PAGE api: tenant export is down"]
+
+
+@slow
+def test_a_quiet_service_pages_and_stays_open_without_requests():
+    story = BusyService({"acme": 1 / 200})
+    story.serve(2 * HOUR, 1)
+    story.per_second["acme"] = 0
+    story.serve(2 * HOUR)
+    assert story.headlines() == ["PAGE api: 100 % of requests fail"]
+
+
+@slow
+@pytest.mark.parametrize("seed", range(3))
+def test_the_usual_errors_do_not_make_a_blip_last(seed):
+    story = BusyService(seed=seed, sample_seconds=2)
+    story.serve(700)
+    story.serve(20, 1)
+    story.serve(300)
+    assert story.pages() == []
+
+
+def test_the_default_page_after_is_waited_for():
+    story = BusyService(settings={"objective": "99.9 %"})
+    story.serve(20)
+    assert seconds_to_page(story, 60, 1) == 60
+
+
+@slow
+def test_the_usual_share_raises_the_limit_also_after_a_restart_and_a_rename():
+    story = BusyService()
+    story.background = 0.003
+    story.serve(HOUR + 60)
+    story.restart({"gateway": story.settings | {"formerly": "api"}})
+    assert seconds_to_page(story, 900, 0.009) is None
+    assert seconds_to_page(story, 60, 0.04) <= 40
+
+
+@slow
+def test_a_long_outage_does_not_become_usual():
+    story = BusyService(sample_seconds=60)
+    story.serve(HOUR)
+    story.serve(3 * HOUR, elm=1)
+    story.serve(HOUR)
+    story.serve(180, elm=1)
+    assert story.headlines() == ["PAGE api: tenant elm is down", "RESOLVED", "PAGE api: tenant elm is down"]
+
+
+@slow
+@pytest.mark.parametrize("share", [0.025, 0.1, 1.0])
+@pytest.mark.parametrize("seed", range(3))
+def test_a_general_failure_ends_amid_the_usual_errors_without_waiting_for_small_tenants(share, seed):
+    story = BusyService(PER_SECOND | {f"small{number}": 0.2 for number in range(20)}, seed=seed)
+    story.serve(30)
+    story.serve(300, share)
+    story.serve(40)
+    assert [sent.notify for sent in story.about_pages()] == ["trigger", "resolve"]
+    assert story.about_pages()[-1].incident.closed_reason == "recovered"
+
+
+@slow
+@pytest.mark.parametrize("seed", range(5))
+def test_a_small_tenant_that_outlasts_a_general_failure_keeps_its_page_open(seed):
+    story = BusyService(PER_SECOND | {"elm": 0.8}, seed=seed)
+    story.serve(30)
+    story.serve(180, 0.5)
+    story.acknowledge()
+    story.serve(180, elm=0.5)
+    assert len(story.about_pages()) == 1
+
+
+def test_a_tenant_that_gives_up_is_not_called_resolved():
+    story = BusyService()
+    story.serve(50, elm=1)
+    story.per_second["elm"] = 0
+    story.serve(310)
+    assert story.headlines() == ["PAGE api: tenant elm is down", "CLOSED"]
+
+
+def test_a_client_that_counts_attempts_does_not_hide_the_calls_of_another():
+    story = BusyService()
+    attempts = Series(vantage=Vantage.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, table="api")
+    calls = replace(attempts, host="app", level=Level.CALL)
+    for _ in range(5):
+        story.second += 10
+        sample = {"at": int(START) + story.second - 1, "covered_seconds": 10}
+        good = PartReadings(series=attempts, counts={Outcome.SUCCESS: {"acme": 100}}, **sample)
+        repeated = replace(good, series=replace(attempts, level=Level.CALL))
+        story.tick([good, repeated, PartReadings(series=calls, counts={Outcome.SERVER_FAULT: {"acme": 100}}, **sample)])
+    assert story.headlines() == ["PAGE api: 50 % of requests fail"]
