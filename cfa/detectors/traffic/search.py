@@ -1,13 +1,13 @@
 """Apply the paging rule to one source's counts, and give each new failure to the right subject (pure)."""
 
-from math import inf
+from math import inf, log
 from typing import NamedTuple
 
 import msgspec
 import numpy as np
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.count_table import Array, CountTable, Sums
 from cfa.detectors.traffic.dating import date, trace_back
 from cfa.detectors.traffic.failure import MISSING_TO_END, Failure
 from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, PagingRule, Policy, Verdicts
@@ -16,11 +16,13 @@ from cfa.detectors.traffic.standing_out import Candidates
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.shares import evidence_of_difference
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import UNSPLIT
 
-MIN_FAILURES_TO_OUTLAST = 3
-"""A part outlasts a failure of the whole if so many of its requests have failed since, and a tenth of them."""
+MIN_FAILURES_TO_OUTLAST = 2
+OUTLASTING_EVIDENCE = 3.0
+"""It takes little for a part to outlast a failure of the whole, because a false all-clear is worse than a late one."""
 
 
 class Tick(NamedTuple):
@@ -165,12 +167,20 @@ class Search:
             is_leaving |= is_suspected
 
         if whole.has_recovered:
-            afterwards = table.between(whole.counted.until, inf)
-            goes_on = afterwards.failed >= MIN_FAILURES_TO_OUTLAST
-            is_leaving |= mask(whole.parts) & goes_on & (afterwards.share >= WINDOWS[SHORTEST].least_part_share)
+            is_leaving |= mask(whole.parts) & self._have_failed_after(whole)
 
         for part in self._history.parts_in(is_leaving & ~mask(self._subjects.failures)):
             self._split_off(part, whole)
+
+    def _have_failed_after(self, whole: Failure) -> Array:
+        """Return the columns of the parts that have had more than the usual errors since the whole has recovered."""
+        own = self._tick.table.between(whole.counted.until, inf)
+        others = Sums(*(np.maximum(0, by_part[self._in_whole].sum() - by_part) for by_part in own))
+        evidence = evidence_of_difference(own.share, own.requests, others.share, others.requests)
+        is_beyond_chance = evidence >= OUTLASTING_EVIDENCE + log(max(1, len(whole.parts)))
+        is_unhealthy = own.share > WINDOWS[SHORTEST].least_part_share / 2
+        have_failed: Array = is_unhealthy & is_beyond_chance & (own.failed >= MIN_FAILURES_TO_OUTLAST)
+        return have_failed
 
     def _split_off(self, part: str, whole: Failure) -> None:
         counts = self._counts_of(part)

@@ -8,7 +8,7 @@ import msgspec
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
-from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, Policy, serious_share
+from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, WINDOWS, Policy
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.sample_counts import SampleCounts
@@ -182,8 +182,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         if recovered:
             subjects.forget_failed_requests(recovered)
         for subject in recovered:
-            del subjects.standing[subject]
-            subjects.usual.forget_above(subject, serious_share(tick.policy.allowed, WINDOWS[SHORTEST].seconds) / 2)
+            subjects.record_end(subject, subjects.standing.pop(subject))
 
     def _count_statuses(self, now: float) -> None:
         left_out = self.subjects.failures.keys() | self.subjects.muted | self.aside
@@ -243,8 +242,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             subjects.suspects.pop(subject, None)
             if reasons[subject] == STANDING_ERRORS:
                 subjects.standing[subject] = failure
-            elif reasons[subject] == NO_RECENT_RESULTS and not failure.has_recovered:
-                subjects.learn_unrecovered(subject, failure)
+            elif reasons[subject] in (RECOVERED, NO_RECENT_RESULTS):
+                subjects.record_end(subject, failure)
 
 
 def _seem_well(table: CountTable, whole: Failure) -> Array:

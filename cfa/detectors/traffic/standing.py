@@ -161,8 +161,9 @@ def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, everythi
     """Return whether an acknowledged failure has gone on for so long that its page ends."""
     if failure.acknowledged_at is None or failure.failed_at != now:
         return False
-    has_never_worked = failure.worked_at == NEVER and isnan(subjects.usual.of(subject))
-    if now - failure.acknowledged_at < (HOUR_SECONDS if has_never_worked else DAY_SECONDS):
+    usual = subjects.usual.of(subject)
+    is_as_ever = failure.worked_at == NEVER if isnan(usual) else not is_clearly_worse(failure.counted.share, usual)
+    if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False
     has_grown = is_clearly_worse(failure.recent_share, failure.counted.share)
     shares = [everything.between(subjects.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]

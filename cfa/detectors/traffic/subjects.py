@@ -1,7 +1,7 @@
 """Hold the counts, the usual shares and the failures of one source's subjects (pure)."""
 
 from collections.abc import Collection, Mapping
-from math import ceil, inf
+from math import inf
 
 import msgspec
 import numpy as np
@@ -9,10 +9,10 @@ import numpy as np
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.history import CountHistory
-from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, NEVER_USUAL_SHARE
+from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.runs import FailedRuns
-from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, UsualShares
+from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
@@ -22,6 +22,19 @@ BROKEN_WINDOWS_SECONDS = (300, 3_600)
 """The times over which such parts may not fail a tenth of the service's requests."""
 OWN_RUN_CHANCE = 0.001
 """A part's failed requests in a row are not put down to a failure of the whole if that makes them this unlikely."""
+FLAKY_FAILURES = 3
+"""A subject that fails so often, without a good half hour in between, has never really recovered."""
+
+
+class _Spell(msgspec.Struct):
+    """The half hours in a row in which a subject has had a failure. They are forgotten when a good one follows."""
+
+    shares: list[float] = []
+    """Those of the half hours that are over."""
+    current_share: float | None = None
+    """The share of its failure in the current half hour, if it has had one."""
+    recoveries: int = 0
+    has_given_up: bool = False
 
 
 class Subjects(msgspec.Struct, kw_only=True):
@@ -39,8 +52,8 @@ class Subjects(msgspec.Struct, kw_only=True):
     muted: set[str] = set()
     """The parts that a silence or a maintenance window of their own covers."""
     half_hour_since: Timestamp = NEVER
-    disturbed: set[str] = set()
-    """The subjects that have had a failure in the current half hour."""
+    spells: dict[str, _Spell] = {}
+    whole_failed_at: Timestamp = NEVER
 
     def usual_share(self, subject: str) -> float:
         """Return a subject's usual share, or NaN if it is unknown."""
@@ -89,32 +102,54 @@ class Subjects(msgspec.Struct, kw_only=True):
         self.history.forget_failures(since)
         self.runs.settle(self.history.parts_in(since < inf))
 
-    def learn_unrecovered(self, part: str, failure: Failure) -> None:
-        """Let the half hours of a part that has given up count after all. It may be a route that always fails."""
-        self.usual.learn(part, [failure.counted.share] * ceil(failure.seconds / HALF_HOUR_SECONDS))
+    def record_end(self, subject: str, failure: Failure) -> None:
+        """Note that a subject has recovered, or has stopped making requests."""
+        spell = self.spells.setdefault(subject, _Spell())
+        # What goes from dead to working has been repaired, however often it breaks again.
+        if failure.has_recovered and failure.counted.share < DEAD_SHARE:
+            spell.recoveries += 1
+        spell.has_given_up = not failure.has_recovered
 
     # --- Half hours ---
 
     def learn_usual_shares(self) -> None:
-        """Add the current half hour to the usual shares, once it is over. The subjects that had a failure skip it."""
-        self.disturbed |= self.failures.keys()
+        """Add the current half hour to the usual shares, once it is over."""
+        for subject, failure in (self.standing | self.failures).items():
+            self.spells.setdefault(subject, _Spell()).current_share = failure.counted.share
+        if WHOLE in self.failures:
+            self.whole_failed_at = self.history.until
         self.half_hour_since = self.half_hour_since or self.history.counts[0].since
         if self.history.until < self.half_hour_since + HALF_HOUR_SECONDS:
             return
+
+        self._follow_spells()
         table = self.history.table()
-        if WHOLE not in self.disturbed:
+        # A failure of the whole is in every part's counts.
+        if self.whole_failed_at <= self.half_hour_since:
             self._learn(table)
         self.half_hour_since = self.history.until
-        self.disturbed = set()
         if len(self.history.columns) > HIGHEST_PARTS_MAX:
             self.keep_parts(table.requests.any(axis=0) | self.history.mask([*self.failures, *self.suspects]))
 
+    def _follow_spells(self) -> None:
+        for subject, spell in list(self.spells.items()):
+            if spell.current_share is None:
+                del self.spells[subject]
+                continue
+            spell.shares = [*spell.shares, spell.current_share][-KEPT_HALF_HOURS:]
+            spell.current_share = None
+            is_failing_again = subject in self.failures or subject in self.standing
+            if spell.has_given_up or spell.recoveries + is_failing_again >= FLAKY_FAILURES:
+                # It is a route that always fails, or that does so half the time.
+                self.usual.learn(subject, spell.shares)
+                spell.shares = []
+
     def _learn(self, table: CountTable) -> None:
         sums = table.between(self.half_hour_since, inf)
-        is_learnt = (sums.requests.round() > 0) & ~self.history.mask(self.disturbed | self.muted)
+        is_learnt = (sums.requests.round() > 0) & ~self.history.mask(self.spells.keys() | self.muted)
         for part, share in zip(self.history.parts_in(is_learnt), sums.share[is_learnt].tolist(), strict=True):
             self.usual.learn(part, [share])
-        if is_learnt.any():
+        if is_learnt.any() and WHOLE not in self.spells:
             failed = sums.failed[is_learnt & ~self.history.mask(self.set_aside())].sum()
             self.usual.learn(WHOLE, [float(failed / sums.requests.sum())])
 
@@ -122,6 +157,6 @@ class Subjects(msgspec.Struct, kw_only=True):
         """Forget everything about the parts whose column is not marked."""
         for part in self.history.parts_in(~is_kept):
             self.usual.forget(part)
-            for by_part in (self.failures, self.suspects, self.standing, self.runs.by_part):
+            for by_part in (self.failures, self.suspects, self.standing, self.spells, self.runs.by_part):
                 by_part.pop(part, None)
         self.history.keep_parts(is_kept)

@@ -31,10 +31,6 @@ class UsualShares(msgspec.Struct):
         """Add the shares of a subject's next half hours."""
         self._set(subject, [*self._shares(subject), *shares])
 
-    def forget_above(self, subject: str, limit: float) -> None:
-        """Forget the half hours in which more than ``limit`` has failed."""
-        self._set(subject, [share for share in self._shares(subject) if share <= limit])
-
     def forget(self, subject: str) -> None:
         """Forget a subject."""
         self.half_hours.pop(subject, None)

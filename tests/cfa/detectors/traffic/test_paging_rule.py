@@ -81,9 +81,18 @@ def test_the_usual_share_raises_the_limit_also_after_a_restart_and_a_rename():
     story = BusyService()
     story.background = 0.003
     story.serve(HOUR + 60)
-    story.restart({"gateway": story.settings | {"formerly": "api"}})
+    story.restart({"gateway": story.settings | {"was": "api"}})
     assert seconds_to_page(story, 900, 0.009) is None
     assert seconds_to_page(story, 60, 0.04) <= 40
+
+
+@slow
+def test_a_route_that_has_always_been_flaky_stops_paging():
+    story = BusyService(PER_SECOND | {"export": 0.5}, sample_seconds=30)
+    for _ in range(12):
+        story.serve(600, export=0.6)
+        story.serve(300)
+    assert story.pages()[-1] < 1.5 * HOUR
 
 
 @slow
