@@ -4,6 +4,7 @@ Times come from what the counts cover, and not from the clock. So a source that 
 """
 
 from collections.abc import Sequence
+from math import log
 
 import msgspec
 
@@ -22,10 +23,12 @@ QUIET_SECONDS = 20.0
 MISSING_TO_SEEM_WELL = 5
 MISSING_TO_END = 10
 """A subject seems well, and its failure can end, once so many expected failures have not come."""
-RARE_RECOVERY_CHANCE = 0.001
-"""A subject with few requests has recovered after a long quiet time, if its successes are this unlikely to be luck."""
+RARE_RECOVERY_EVIDENCE = 7.0
+"""A subject with few requests has recovered after a long quiet time, if luck explains that once in a thousand."""
 RECOVERY_EVIDENCE = 10.0
 """A failure just above its limit has healthy moments by chance. This is what ten missing failures amount to."""
+MAX_ASSUMED_SHARE = 0.95
+"""Even if every request has failed, a single success does not show that the failure is over."""
 MAX_STRAY_FAILURES = 3
 STRAY_FRACTION = 0.1
 """So few failures are the usual background, if they are at most this fraction of those that were expected."""
@@ -115,8 +118,12 @@ class Failure(msgspec.Struct, kw_only=True):
         return has_continued
 
     def _are_stray_failures(self) -> bool:
-        expected = self.quiet.requests * self.recent_share
-        return self.quiet.bad <= min(MAX_STRAY_FAILURES, STRAY_FRACTION * expected)
+        return self.quiet.bad <= min(MAX_STRAY_FAILURES, STRAY_FRACTION * self._missing_failures)
+
+    @property
+    def _missing_failures(self) -> float:
+        """The failures that were expected in the quiet time. A success weighs more if nearly all requests had failed."""
+        return -log(1 - min(self.recent_share, MAX_ASSUMED_SHARE)) * self.quiet.good
 
     def _continue(self) -> None:
         earlier_failures = min(self.counted.bad, RECENT_FAILURES)
@@ -135,7 +142,7 @@ class Failure(msgspec.Struct, kw_only=True):
     @property
     def is_failing(self) -> bool:
         """False once the subject seems to work again, although that has yet to be confirmed."""
-        missing_failures = self.quiet.requests * self.recent_share - self.quiet.bad
+        missing_failures = self._missing_failures - self.quiet.bad
         return missing_failures < MISSING_TO_SEEM_WELL or self._quiet_seconds < TICK_SECONDS + self.sample_seconds
 
     @property
@@ -146,11 +153,12 @@ class Failure(msgspec.Struct, kw_only=True):
             return False
         share = max(self.recent_share, min(self.limit, self.counted.share))
         quiet = self.quiet
-        if self._quiet_seconds >= MAX_QUIET_SECONDS and not quiet.bad:
+        if self._quiet_seconds >= MAX_QUIET_SECONDS:
             # A failure is found at its worst moment, so a few failed requests overstate its share.
             least_share, _ = jeffreys_interval(self.counted.bad, self.counted.requests)
-            is_luck = (1 - min(share, least_share)) ** quiet.good > RARE_RECOVERY_CHANCE
-            if not is_luck:
+            least_share = min(least_share, share)
+            evidence = evidence_against(least_share, quiet.share, quiet.requests)
+            if quiet.bad <= 1 and quiet.share < least_share and evidence >= RARE_RECOVERY_EVIDENCE:
                 return True
         if evidence_against(share, quiet.share, quiet.requests) < RECOVERY_EVIDENCE:
             return False

@@ -10,7 +10,7 @@ LEVEL_SECONDS = 50.0
 EDGE_FRACTION = 0.2
 """The first and the last fifth of that time are half a minute apart, so no shorter burst shows in both."""
 MIN_SAMPLES = 1.5
-LONGER_FACTOR = 1.5
+MARGIN = 1.2
 SHOWN_SECONDS = 25.0
 CHANGED_FACTOR = 1.2
 CHANGED_EVIDENCE = 7.0
@@ -51,7 +51,8 @@ def _with_enough_requests(failure: Failure, counts: CountTable, seconds: float, 
         return began_after, began_by
     while until - seconds > began_by:
         sums = counts.between(until - seconds, until)
-        if max(sums.failed, sums.requests * failure.recent_share) >= RECENT_FAILURES:
+        failures = max(1.0, sums.failed, sums.requests * failure.recent_share)
+        if failures >= RECENT_FAILURES:
             return until - seconds, until
-        seconds *= LONGER_FACTOR
+        seconds *= MARGIN * RECENT_FAILURES / float(failures)
     return began_by, until

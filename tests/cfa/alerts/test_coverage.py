@@ -102,8 +102,10 @@ def test_an_outage_of_many_large_and_small_tenants_is_one_page(hit):
     story.serve(40, **fault)
     story.acknowledge()
     story.serve(900, **fault)
-    story.serve(300)
+    told = len(story.to()) - len(story.tickets())
+    story.serve(420)
     assert story.headlines()[1:] == ["RESOLVED"]
+    assert len(story.to()) - len(story.tickets()) == told + 1, "no update calls a tenant down after the recovery"
 
 
 @slow
