@@ -58,6 +58,7 @@ def _parse_arguments() -> argparse.Namespace:
         "teams": "play small worlds about escalations and hours",
         "traffic": "play worlds in which servers and clients count real requests",
         "traffic-twins": "compare each of those with twins that have more or fewer sources",
+        "fault-twins": "play a fault alone, and again behind an earlier, unrelated one",
     }
     for name, text in trials.items():
         parser.add_argument(f"--{name}", dest="trial", action="store_const", const=name, help=text)

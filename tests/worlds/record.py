@@ -63,7 +63,7 @@ class Act(NamedTuple):
     A maintenance window may be ``is_excluded`` from uptime. A mute ``is_outgrown`` if it ends here because the outage
     spreads beyond its scope. One that was given to a ``team`` follows that team's services.
     An acknowledgement has a ``pager`` if it was given there, so that fivenines has to ask for it.
-    A silence may cover only one ``part`` of a service's traffic.
+    A mute may cover only one ``part`` of a service's traffic.
     """
 
     at: float
@@ -108,8 +108,10 @@ class Record:
     downtime: dict[str, Downtime] = field(default_factory=dict)
     refusals: list[Refusal] = field(default_factory=list)
     run_ends: list[RunEnd] = field(default_factory=list)
-    counts: dict[str, dict[str, list[Count]]] = field(default_factory=dict)
-    """By service and source, the real requests of each second."""
+    part_downtime: dict[str, dict[str, float]] = field(default_factory=dict)
+    """By service and part, the seconds that the engine shows."""
+    counts: dict[tuple[str, str, str], list[Count]] = field(default_factory=dict)
+    """By service, source and part, the real requests of each second. The part ``WHOLE`` has the service's."""
 
     def current_name(self, service: str) -> str:
         """Return what fivenines calls a service after the reloads so far."""

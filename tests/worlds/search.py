@@ -16,6 +16,7 @@ from tests.worlds.stories import Judge, shrink, tell
 from tests.worlds.traffic.generate import world_with_traffic
 from tests.worlds.traffic.oracle import judge_traffic
 from tests.worlds.traffic.twins import differences_by_source
+from tests.worlds.twins.earlier_faults import hidden_by_earlier_fault, world_with_two_faults
 from tests.worlds.twins.healthy_checks import changed_downtime, flapping_world
 from tests.worlds.twins.reloads import differences, reloaded_world
 from tests.worlds.world import World
@@ -35,7 +36,8 @@ TWINS = Trial("twins", reloaded_world, differences)
 HEALTHY_TWINS = Trial("healthy-twins", flapping_world, changed_downtime)
 TRAFFIC = Trial("traffic", world_with_traffic, judge_traffic)
 TRAFFIC_TWINS = Trial("traffic-twins", world_with_traffic, differences_by_source)
-TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS)}
+FAULT_TWINS = Trial("fault-twins", world_with_two_faults, hidden_by_earlier_fault)
+TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS, FAULT_TWINS)}
 
 
 def search(seeds: Iterable[int], trial: Trial = PROMISES, *, jobs: int = 1) -> Iterator[tuple[int, list[Violation]]]:

@@ -65,6 +65,7 @@ def tell(record: Record, violations: list[Violation], most: int | None = MAX_MES
     for each in world.destinations:
         details = [each.kind, f"for {each.team}" if each.team else "", each.fallback and f"fallback {each.fallback}"]
         details += [each.group_seconds and f"groups for {each.group_seconds} s", each.takes_tickets and "tickets too"]
+        details += [each.service and f"only for {each.part or 'the first check'} of {each.service}"]
         details += [each.has_api_key and "with an API key"]
         details += [each.kind == "alertmanager" and f"group_interval {each.group_interval} s"]
         lines.append(f"  {each.name}: {', '.join(filter(None, details))}")
@@ -107,6 +108,7 @@ def _describe(service: Service) -> str:
     details += [] if service.is_job else [service.writes and "writes", service.has_extra_check and "an extra check"]
     details += [] if service.is_job or service.retries is None else [f"retries {service.retries}"]
     details += [service.addresses > 1 and f"{service.addresses} addresses", service.gives_up and "repeats no ping"]
+    details += [service.objective and f"objective {service.objective}"]
     details += [service.quorum and f"quorum {service.quorum}"]
     details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
     details += [service.traffic and str(service.traffic), not service.has_checks and "no checks"]

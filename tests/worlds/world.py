@@ -60,6 +60,7 @@ class Service:
     gives_up: bool = False
     traffic: Traffic | None = None
     has_checks: bool = True
+    objective: float | None = None
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -91,6 +92,7 @@ class Destination:
     ``group_seconds`` is a setting of fivenines for a chat. ``group_interval`` is Alertmanager's own.
     It ``takes_unrouted`` pages if the manual says that a page which matches no route comes here.
     If PagerDuty ``has_api_key``, fivenines can ask it who has acknowledged.
+    One without a team may have a narrow route: for one ``part`` of a ``service``, or else for its first check.
     """
 
     name: str
@@ -102,6 +104,8 @@ class Destination:
     group_interval: int = 30
     takes_unrouted: bool = False
     has_api_key: bool = False
+    service: str = ""
+    part: str = ""
 
     @property
     def is_pager(self) -> bool:
@@ -135,11 +139,11 @@ class Event:
     ``days_ago``, at the same local time. A window or a silence that ``covers_team`` names the subject's whole team.
     With ``only``, it names just the ``check``, the ``address`` or the ``zone`` of the subject's first target.
 
-    An outage may spare the extra check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
+    An outage may spare either check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
     planned probes: ``one_in`` has that number for each location. A ``move`` gives its service to another ``team``.
 
     A ``share`` of the real requests may fail, perhaps only in one ``part`` or at one ``host``. The ``sources`` count
-    that, and retries multiply the requests by ``storm``. A silence may name a ``part`` too.
+    that, and retries multiply the requests by ``storm``. A mute may name a ``part`` too.
     """
 
     at: float
@@ -165,6 +169,7 @@ class Event:
     part: str = ""
     host: str = ""
     storm: int = 1
+    spares_first_check: bool = False
 
     @property
     def end(self) -> float:
@@ -179,6 +184,8 @@ class Event:
         """Return the targets that fail in this outage of a service."""
         if self.spares_extra_check:
             return (FIRST_TARGET,)
+        if self.spares_first_check:
+            return (EXTRA_CHECK,)
         return service.targets[: len(service.targets) - self.spared_addresses]
 
     def checks_down_everywhere(self, service: Service) -> set[str]:
@@ -198,6 +205,7 @@ class Event:
         text += f", with {self.storm} times the requests" if self.storm > 1 else ""
         text += f" to team {self.team}" if self.team else ""
         text += ", but not its extra check" if self.spares_extra_check else ""
+        text += ", but not its first check" if self.spares_first_check else ""
         text += f", but not at {self.spared_addresses} of its addresses" if self.spared_addresses else ""
         text += f": by location, one in {self.one_in}" if self.one_in else ""
         text += f", but only its first {self.only}" if self.only else ""
@@ -217,6 +225,7 @@ STORY = {
     "busy": "{} answers 503 with Retry-After for {}",
     "cut": "{3} cannot reach {0} for {1}",
     "requests_fail": "requests to {} fail for {}",
+    "background": "{} has background errors for {}",
     "idle": "{} gets no real requests for {}",
     "unreadable": "the counters of {} cannot be read for {}",
     "reset": "the counters of {} are away for {}, and start again from zero",
@@ -259,7 +268,7 @@ API_FAILURES = ("api_hang", "api_500", "api_429")
 API_TROUBLES = (*API_FAILURES, "api_slow")
 CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
-TRAFFIC_CONDITIONS = ("requests_fail", "idle", "unreadable", "reset")
+TRAFFIC_CONDITIONS = ("requests_fail", "background", "idle", "unreadable", "reset")
 """The states of real requests and of their counters. They may overlap."""
 MUTES = ("silence", "maintenance")
 INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
@@ -374,6 +383,7 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
         else:
             cfa["destinations"].append({"kind": destination.kind, "name": destination.name, **settings})
             cfa["routes"] += [{"scope": {"service": served}, "to": [destination.name]}] if served else []
+    cfa["routes"] += [_narrow_route(each) for each in world.destinations if each.service in services]
     if world.escalation:
         cfa["escalations"] = [{"after_seconds": world.escalation, "to": ["manager"]}]
     zones = [f"az{number + 1}" for number in range(world.locations)]
@@ -386,6 +396,17 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
             _rename(services, event.subject)
     path.write_text(json.dumps(content | ({"teams": teams} if teams else {})))
     return path
+
+
+def _narrow_route(destination: Destination) -> dict:
+    if destination.part:
+        return {"tables": [f"{destination.service}/{destination.part}"], "to": [destination.name]}
+    return {"scope": {"endpoint": [first_check_of(destination.service)]}, "to": [destination.name]}
+
+
+def first_check_of(service: str) -> str:
+    """Return the name of a service's first check, which is made of the service's name and the check's path."""
+    return f"{service}-{service}"
 
 
 def _rename(services: dict[str, dict], name: str) -> None:
@@ -418,6 +439,7 @@ def _service_settings(service: Service, revision: int) -> dict:
         settings |= {"objective": 0.9999 - revision / 1e6}
         return settings | {"heartbeat": timing | {"token": f"token-of-the-job-{service.name}"}}
     settings |= {"page_after": f"{service.page_after}s"} if service.page_after else {}
+    settings |= {"objective": service.objective} if service.objective else {}
     settings |= service.traffic.settings(service.name) if service.traffic else {}
     if not service.has_checks:
         return settings

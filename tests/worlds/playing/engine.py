@@ -71,6 +71,11 @@ def questions_go_to(answer):
         yield
 
 
+def totals_come_from(ledger):
+    """Return a context in which this ledger answers what the engine asks the collector about past counts."""
+    return patch.multiple(CollectorClient, totals=ledger.totals, excluded_times=ledger.excluded_times)
+
+
 class EngineProcess(Process):
     """The alarm engine, through all of its runs."""
 
@@ -154,11 +159,17 @@ class EngineProcess(Process):
         except TimeoutError:
             return False
 
-    async def read_ledger(self, ledger) -> None:
+    async def read_ledger(self) -> None:
         """Let the engine read the five-minute counts, as a request for the figures does."""
         if self.is_running and self._unpaused.is_set():
-            with patch.multiple(CollectorClient, totals=ledger.totals, excluded_times=ledger.excluded_times):
-                await self._built.api.services.uptime.refresh()
+            await self._built.api.services.uptime.refresh()
+
+    async def part_downtime(self, service: str) -> dict[str, float]:
+        """Return the downtime of each of a service's parts, as the console lists it."""
+        if not (self.is_running and self._unpaused.is_set()):
+            return {}
+        response = await self._request("GET", f"/v1/services/{service}/parts")
+        return {each["part"]: each["downtime_seconds"] or 0.0 for each in response["parts"]}
 
     async def downtime(self, service: str, epoch: float) -> Downtime:
         """Return all of a service's downtime, with times from ``epoch``. A stopped engine gives what it last knew."""

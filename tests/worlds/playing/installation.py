@@ -33,6 +33,7 @@ class Installation:
         self._config = config
         self._collector = Collector(config.collector)
         self._scrapers = [ScraperProcess(config.collector, self._collector)] if self._world.has_traffic else []
+        self.ledger = Ledger(self._collector, lambda: self._config.cfa.inventory.renames)
         self.engine = EngineProcess(config, self._collector)
         paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}
         self._canaries = {
@@ -50,9 +51,14 @@ class Installation:
     async def downtime(self) -> dict[str, Downtime]:
         """Return what the engine shows for each service that is no job."""
         if self._world.has_traffic:
-            await self.engine.read_ledger(Ledger(self._collector, self._config.cfa.inventory.renames))
+            await self.engine.read_ledger()
         names = [each.name for each in self._world.services if not each.is_job]
         return {name: await self.engine.downtime(self._record.current_name(name), self._world.epoch) for name in names}
+
+    async def part_downtime(self) -> dict[str, dict[str, float]]:
+        """Return what the engine shows for the parts of each service that has some."""
+        names = [each.name for each in self._world.services if each.traffic and each.traffic.label]
+        return {name: await self.engine.part_downtime(self._record.current_name(name)) for name in names}
 
     async def shut_down(self) -> None:
         """Kill what still runs. Raises what has ended a process earlier."""

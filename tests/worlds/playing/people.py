@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 from tests.worlds.playing.engine import EngineProcess
 from tests.worlds.record import Act, Record
 from tests.worlds.rules.messages import read_messages
-from tests.worlds.world import FIRST_TARGET, INCIDENT_ACTIONS, OUTAGES, RENAMED, Event, World
+from tests.worlds.world import FIRST_TARGET, INCIDENT_ACTIONS, OUTAGES, RENAMED, Event, World, first_check_of
 
 
 class People:
@@ -75,7 +75,7 @@ class People:
         act = None
         if today is not None and added_at < today + event.seconds:
             act = Act(max(today, added_at), event.kind, today + event.seconds, services=services)
-            act = act._replace(is_excluded=event.is_excluded)
+            act = act._replace(is_excluded=event.is_excluded, part=event.part)
         self._note_mute(event, path, act)
 
     def _scope(self, event: Event) -> tuple[dict[str, str], frozenset[str]]:
@@ -87,7 +87,7 @@ class People:
         if not event.covers_team:
             narrower = {
                 "": {},
-                "check": {"endpoint": f"{service.name}-{service.name}"},  # named after its service and its path
+                "check": {"endpoint": first_check_of(service.name)},
                 "address": {"router": service.hosts_and_ports[0]},
                 "zone": {"zone": "az1"},
             }

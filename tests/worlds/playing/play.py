@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from fivenines.practice.simulated_store.clock_patching import patched_clocks
 from fivenines.practice.simulated_store.loop import STARTS_AT
-from tests.worlds.playing.engine import posts_go_to, questions_go_to
+from tests.worlds.playing.engine import posts_go_to, questions_go_to, totals_come_from
 from tests.worlds.playing.installation import Installation
 from tests.worlds.playing.jobs import Job
 from tests.worlds.playing.pagerduty_api import PagerDutyAccount
@@ -78,6 +78,10 @@ class _Run:
         self._installation = Installation(self.record, folder, self.now)
         self._engine = self._installation.engine
         self._people = People(self.record, self._engine, self.now)
+        with totals_come_from(self._installation.ledger):
+            await self._play_events()
+
+    async def _play_events(self) -> None:
         await self._installation.start()
         work = [Job(each, self.record, self._engine, self.now).run() for each in self.world.services if each.is_job]
         conditions = (*CONDITIONS, *TRAFFIC_CONDITIONS)
@@ -87,6 +91,7 @@ class _Run:
                 tasks = [group.create_task(each) for each in work]
                 await self._until(self.world.seconds)
                 self.record.downtime = await self._installation.downtime()
+                self.record.part_downtime = await self._installation.part_downtime()
                 for task in tasks:
                     task.cancel()
             await self._installation.shut_down()

@@ -64,8 +64,9 @@ class Services:
         return Response(STATUSES[answer], {"retry-after": str(RETRY_AFTER_SECONDS)} if answer == "busy" else {})
 
     def _answer(self, service: str, at: float, location: str, target: str) -> str:
-        event = next((each for each in self._troubles[service] if each.at <= at < each.end), None)
-        if event is None or target not in event.failing_targets(self._services[service]):
+        ongoing = (each for each in self._troubles[service] if each.at <= at < each.end)
+        event = next((each for each in ongoing if target in each.failing_targets(self._services[service])), None)
+        if event is None:
             return "ok"
         if event.kind == "cut":
             return "error" if location == event.location else "ok"

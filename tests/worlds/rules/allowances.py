@@ -71,11 +71,14 @@ class Allowance(Enum):
     # --- Traffic ---
     TICK = "Traffic is judged in ticks, so a failure is dated to a tick, on top of the time that a count covers.", 10.0
     HEALTHY_COUNTS = "Like any partial failure, failing traffic may need a healthy minute for its all-clear.", 60.0
-    SMALL_DOWNTIME = "Downtime from counts is right within a fifth, or within this if it is short.", 2.0
+    SMALL_DOWNTIME = "Downtime from counts is right within a tenth, or within this if it is short.", 10.0
+    TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 150.0
+    LATE_TO_SHOW = "A page covers a further failure unless a count has shown its subject healthy since."
+    BURST_NEARBY = "A burst of background errors just before or after a failure looks like a part of it."
     COUNTING_STARTS_AGAIN = "After a gap in the counts, the first sample may be only a baseline for the next."
     COUNT_ACROSS_A_GAP = "A count that follows missed scrapes does not say when in that time its requests failed."
     COUNT_ACROSS_A_WINDOW = "A count does not say on which side of a window's edge its requests failed."
-    UNCOUNTED_REQUESTS = "A restart loses the requests since the last sample, and unread time is not watched."
+    UNCOUNTED_REQUESTS = "A counter that is reset loses requests, and Prometheus is not asked for missed samples."
     STORM_IN_A_COUNT = "Retries outweigh the good requests in the counts in which their storm begins and ends."
     COUNT_BEFORE_A_PAUSE = "The last count before requests stop does not say when in its time they did."
     STAGGERED_SOURCES = "Two sources spread the ends of a failure over different counts, and the worse one is charged."

@@ -56,7 +56,16 @@ def read_messages(record: Record) -> list[Message]:
     for destination in record.world.destinations:
         requests = [request for request in record.requests if request.destination == destination.name]
         messages += readers[destination.kind](record, requests)
+    standing = standing_tickets(record)
+    messages = [replace(each, is_ticket=True) if each.incident in standing else each for each in messages]
     return sorted(messages, key=lambda message: message.at)
+
+
+def standing_tickets(record: Record) -> set[str]:
+    """Return the incidents that are about standing errors. Only a webhook is told the reason."""
+    webhooks = {each.name for each in record.world.destinations if each.kind == "webhook"}
+    bodies = [json.loads(each.body) for each in record.requests if each.destination in webhooks]
+    return {body["incident"]["id"] for body in bodies if body["commonAnnotations"]["reason"] == "standing_errors"}
 
 
 def _incident(link: str) -> str:

@@ -13,13 +13,15 @@ EXPECTED_FAILURES = 10
 GOOD_REQUESTS = 140
 """So many show that not even one in thirty still fails."""
 IDLE_SECONDS = 300.0
-"""An alert ends, without an all-clear, after so long without a request."""
+"""A part's failure ends, without an all-clear, after so long without a request. The service's own does not."""
 
 
 def recovery_deadline(truth: TrafficTruth, failure: Failure) -> float:
     """Return when fivenines must know that a failure is over."""
     service = failure.service
     pauses = truth.world.happenings(("idle",), service.name)
+    if failure.part and any(each.at == failure.end and each.seconds > IDLE_SECONDS for each in pauses):
+        return truth.deadline(failure, failure.end, IDLE_SECONDS + truth.sample_seconds(service), mutes=[])
     since = max([failure.end, *(each.end for each in pauses)])
     seconds = Allowance.HEALTHY_COUNTS.seconds
     if truth.allows(Allowance.SMALL_PART_RECOVERS, _seconds_to_show_recovery(failure) > seconds):
@@ -36,7 +38,7 @@ def _seconds_to_show_recovery(failure: Failure) -> float:
     if failure.is_of_checks:
         return 0.0
     traffic = failure.service.traffic
-    weight = PARTS.get(failure.part, 1.0)
+    weight = traffic.parts.get(failure.part, 1.0)
     if traffic.label and not failure.part and not failure.is_wide:  # by chance, any part may stand out
         weight = min(PARTS.values())
     requests = max(GOOD_REQUESTS, EXPECTED_FAILURES / failure.part_share)
@@ -60,17 +62,21 @@ def _missing(truth: TrafficTruth, destination: Destination, belief: Belief) -> I
         sharing = {each.service for each in truth.beliefs[destination.name] if each.first.key == belief.first.key}
         names = {name for name in sharing if destination.serves(truth.services[name])}
     due = belief.first.at + Allowance.HEALTHY_COUNTS.seconds
+    rule = "all_clear"
     for failure in sorted((each for name in names for each in truth.faults(name)), key=lambda each: each.at):
-        if failure.at < due:
+        if truth.is_part_muted(failure, failure.at, failure.end):
+            rule = "all_clear_beside_silenced_part"
+        elif failure.at < due:
             due = max(due, recovery_deadline(truth, failure))
     if due < truth.world.seconds:
         text = f"{destination.name} has no all-clear for {belief.service}"
-        yield from truth.check(belief.until <= due, Violation(due, "all_clear", text, belief.service, destination.name))
+        yield from truth.check(belief.until <= due, Violation(due, rule, text, belief.service, destination.name))
 
 
 def _false(truth: TrafficTruth, destination: Destination, belief: Belief) -> Iterator[Violation]:
     at = belief.until
     ongoing = [each for each in truth.faults(belief.service) if each.is_serious and each.at < at < each.end]
+    ongoing = [each for each in ongoing if not truth.is_part_muted(each, at, at)]
     known = [each for each in ongoing if each.at < belief.first.at or truth.page_deadline(each) < at]
     text = f"{destination.name} gets an all-clear while {belief.service} fails"
     yield from truth.check(not known, Violation(at, "false_all_clear", text, belief.service, destination.name))
@@ -86,7 +92,7 @@ def _unproven(truth: TrafficTruth, destination: Destination, belief: Belief) -> 
         if not hidden or belief.first.at > silence.at or any(each.is_of_checks for each in truth.faults(service.name)):
             continue
         is_right = not silence.at < belief.until < silence.end
-        if silence.kind == "idle" and not is_right:
+        if silence.kind == "idle" and not is_right and all(each.part for each in hidden):
             has_waited = belief.until >= silence.at + IDLE_SECONDS - truth.blur(service, silence.at)
             claims_recovery = "back after" in belief.ending.text
             is_right = (has_waited or truth.has_clock_step) and not claims_recovery

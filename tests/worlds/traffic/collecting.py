@@ -2,6 +2,7 @@
 
 import time
 from collections import Counter, defaultdict
+from collections.abc import Callable
 from contextlib import nullcontext
 
 from prometheus_client import CollectorRegistry
@@ -46,7 +47,7 @@ class ScraperProcess(Process):
 class Ledger:
     """The five-minute sums of a collector's entries."""
 
-    def __init__(self, collector: Collector, renames: Renames) -> None:
+    def __init__(self, collector: Collector, renames: Callable[[], Renames]) -> None:
         self._collector, self._renames = collector, renames
 
     async def totals(self, kind: str, start: float, end: float, parts: str = "all") -> Totals:
@@ -59,7 +60,7 @@ class Ledger:
             for reading in entry.expanded().readings:
                 sums[reading.series, interval_of(reading.at)].update(reading.counts)
         rows = [
-            IntervalRow(series=self._renames.series(series), start=interval, version=0, counts=counts)
+            IntervalRow(series=self._renames().series(series), start=interval, version=0, counts=counts)
             for (series, interval), counts in sums.items()
             if start <= interval < end
         ]

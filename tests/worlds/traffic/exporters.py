@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable
 from contextlib import contextmanager
 from functools import cache
+from itertools import product
 from unittest.mock import patch
 from urllib.parse import urlsplit
 
@@ -13,7 +14,7 @@ from collector.scrape import fetching
 from collector.scrape.prometheus_query import LOOKBACK_SECONDS
 from tests.worlds.record import Record
 from tests.worlds.traffic.load import Load
-from tests.worlds.traffic.model import COUNTER, PROMETHEUS, SERVERS
+from tests.worlds.traffic.model import COUNTER, PROMETHEUS, SERVERS, WHOLE
 from tests.worlds.world import Service
 
 RESPONSE_SECONDS = 0.02
@@ -32,7 +33,9 @@ class Exporters:
         self._loads = {each.name: Load(self._world, each) for each in self._world.services if each.traffic}
         self._sample = cache(self._counters)
         for name, load in self._loads.items():
-            record.counts[name] = {source: load.log(source) for source in self._world.service(name).traffic.sources}
+            traffic = self._world.service(name).traffic
+            for source, part in product(traffic.sources, (WHOLE, *traffic.parts)):
+                record.counts[name, source, part] = load.log(source, part)
 
     @contextmanager
     def listening(self):

@@ -1,94 +1,13 @@
 """Make a world with traffic from a seed.
 
 Its first service has one of the ``PLOTS``. A neighbour, usually of another team, may fail too. On top of that come
-mutes, acknowledgements, gaps in the counters, and mishaps of fivenines.
+background errors, mutes, acknowledgements, gaps in the counters, and mishaps of fivenines.
 """
 
-from dataclasses import replace
-from random import Random
-
-from tests.worlds.traffic.model import CHECKS, CLIENTS, PARTS, PROBED_PART, SERVERS, SMALL_CLIENT, Traffic
-from tests.worlds.world import EPOCH, KINDS, Destination, Event, Service, Team, World
-
-MAIN, NEIGHBOUR = "oak", "elm"
-BOTH = (SERVERS, CLIENTS)
-
-
-class Draft:
-    """A world in the making. Its plot begins at ``start``, and a failure of ``long`` seconds has time to page."""
-
-    def __init__(self, seed: int) -> None:
-        self.random = Random(f"traffic {seed}")
-        self.scrape_every = self.pick(2, 2, 5, 5, 10, 15, 30, 60)
-        self.locations = 1
-        self.services = {MAIN: self.new_service(MAIN, "red", "192.0.2.1")}
-        self.events: list[Event] = []
-        self.has_return = False
-        traffic = self.main.traffic
-        self.delay = self.scrape_every + traffic.prometheus_every + traffic.prometheus_delay
-        self.start = 2 * self.delay + self.random.randint(20, 50)
-        self.long = self.delay + (self.main.page_after or 0) + self.random.randint(80, 140)
-
-    @property
-    def main(self) -> Service:
-        """The service that the plot is about."""
-        return self.services[MAIN]
-
-    @property
-    def end(self) -> int:
-        """The end of the last event so far."""
-        return int(max((each.end for each in self.events), default=self.start + self.long))
-
-    def pick(self, *choices):
-        """Return one of the choices."""
-        return self.random.choice(choices)
-
-    def chance(self, probability: float) -> bool:
-        """Return True with this probability."""
-        return self.random.random() < probability
-
-    def new_service(self, name: str, team: str, address: str) -> Service:
-        """Return a service with some kind of traffic."""
-        traffic = Traffic(
-            rate=self.pick(5, 20, 100, 100, 1000),
-            sources=self.pick((SERVERS,), (CLIENTS,), BOTH, BOTH),
-            servers=self.pick(1, 1, 3),
-            clients=self.pick(1, 1, 1, 3),
-            label=self.pick("", "tenant", "route"),
-        )
-        if name == MAIN and self.scrape_every <= 10 and self.chance(0.3):
-            every, delay = self.pick((15, 0), (15, 10), (15, 30), (30, 5), (60, 0))
-            traffic = replace(traffic, prometheus_every=every, prometheus_delay=delay)
-        page_after = self.pick(3, 3, 3, 60)
-        return Service(name, team, address, page_after=page_after, has_checks=self.chance(0.6), traffic=traffic)
-
-    def change(self, name: str = MAIN, **fields) -> None:
-        """Change a service."""
-        self.services[name] = replace(self.services[name], **fields)
-
-    def change_traffic(self, **fields) -> None:
-        """Change the main service's traffic."""
-        self.change(traffic=replace(self.main.traffic, **fields))
-
-    def divide(self) -> None:
-        """Give the main service parts, each with enough requests to be judged."""
-        self.change_traffic(label=self.pick("tenant", "route"), rate=max(100, self.main.traffic.rate))
-
-    def add(self, at: int, kind: str, subject: str = MAIN, seconds: int = 0, **fields) -> None:
-        """Add an event."""
-        self.events.append(Event(at, kind, subject, seconds, **fields))
-
-    def fail(self, at: int, seconds: int, share: float, name: str = MAIN, **fields) -> None:
-        """Let requests fail. Unless ``fields`` say otherwise, all who count them see it."""
-        fields.setdefault("sources", self.services[name].traffic.sources)
-        self.add(at, "requests_fail", name, seconds, share=share, **fields)
-
-    def go_down(self, at: int, seconds: int, name: str = MAIN, **fields) -> None:
-        """Let all requests and probes fail."""
-        self.fail(at, seconds, 1.0, name, **fields)
-        if self.services[name].has_checks:
-            self.add(at, "error", name, seconds)
-
+from tests.worlds.traffic.draft import BOTH, NEIGHBOUR, Draft
+from tests.worlds.traffic.model import CHECKS, CLIENTS, PARTS, PROBED_PART, RARE_PART, SERVERS, SMALL_CLIENT, WHOLE
+from tests.worlds.traffic.overlapping import OVERLAPPING_PLOTS
+from tests.worlds.world import World
 
 # --- Plots ---
 
@@ -225,11 +144,60 @@ def _requests_stop(draft: Draft) -> None:
     draft.add(draft.end, "idle", seconds=draft.pick(120, 450))
 
 
+def _a_failing_part_leaves(draft: Draft) -> None:
+    draft.divide()
+    draft.fail(draft.start, draft.long, 1.0, part="initech")
+    draft.add(draft.end, "idle", seconds=400, part="initech")
+
+
+def _other_sources_or_parts_follow(draft: Draft) -> None:
+    """After the all-clear, more or fewer sources see a failure, or it hits more or fewer parts. That is no flapping."""
+    draft.scrape_often()
+    draft.divide()
+    draft.change_traffic(sources=BOTH)
+    variants = [{}, draft.pick({"sources": (CLIENTS,)}, {"part": "globex"})]
+    draft.random.shuffle(variants)
+    draft.fail(draft.start, draft.long, 1.0, **variants[0])
+    draft.fail(draft.end + draft.long, draft.long, 1.0, **variants[1])
+
+
+def _the_default_wait_is_longer(draft: Draft) -> None:
+    draft.scrape_often()
+    draft.scrape_every = 2
+    draft.change(page_after=None, objective=0.999)
+    draft.fail(draft.start, draft.pick(36, draft.long), draft.pick(0.05, 1.0, 1.0, 1.0))
+
+
+def _a_mild_failure_lasts(draft: Draft) -> None:
+    """Only a longer window, or a part's lower limit, makes this a page."""
+    draft.divide()
+    draft.change_traffic(rate=1000)
+    part, share, seconds = draft.pick((WHOLE, 0.0135, 120), (WHOLE, 0.01, 300), ("initech", 0.14, 30))
+    draft.fail(draft.start, seconds + draft.long, share, part=part)
+
+
+def _a_quiet_part_dies(draft: Draft) -> None:
+    draft.divide()
+    draft.change_traffic(rare_every=20)
+    draft.fail(draft.start, 300 + draft.long, 1.0, part=RARE_PART)
+
+
+def _the_balancer_fails(draft: Draft) -> None:
+    draft.put_behind_balancer()
+    if draft.chance(0.7):
+        draft.fail(draft.start, draft.long, draft.pick(0.6, 1.0), sources=(CLIENTS,))
+    else:  # it only passes on one tenant's errors, which cost the others nothing
+        draft.fail(draft.start, draft.long, 1.0, part="acme")
+
+
 PLOTS = (
     *(_some_requests_fail, _one_source_sees_it, _only_checks_see_it, _all_see_it, _all_see_it, _servers_crash),
     *(_one_part_fails, _one_zone_fails, _one_client_fails, _probes_outnumber_requests, _blip, _scattered_failures),
     *(_gets_worse, _returns, _another_failure_follows, _a_part_is_silenced, _a_needed_service_fails),
     *(_a_needed_service_is_outlasted, _counters_vanish, _requests_stop),
+    *(_a_failing_part_leaves, _other_sources_or_parts_follow, _the_default_wait_is_longer, _a_mild_failure_lasts),
+    *(_a_quiet_part_dies, _the_balancer_fails),
+    *OVERLAPPING_PLOTS,
 )
 
 
@@ -264,6 +232,8 @@ def _add_mishap(draft: Draft) -> None:
     at = draft.random.randint(draft.start, draft.end + 20)
     kind = draft.pick("change", "rename", "rename", "kill", "kill", "restart", "pause", "clock", "clock_ahead")
     has_mute = any(each.kind in ("silence", "maintenance") for each in draft.events)
+    if kind == "rename" and draft.narrow_routes:  # they have the old name
+        return
     if kind in ("change", "rename"):
         draft.add(at, kind, draft.pick(*draft.services))
     elif kind in ("kill", "restart", "pause"):
@@ -284,19 +254,6 @@ def world_with_traffic(seed: int) -> World:
     if draft.main.has_checks and draft.chance(0.1):
         draft.change_traffic(uptime_from=(CHECKS,))
     seconds = draft.end + 2 * draft.delay + (720 if draft.has_return else 120)
-    if draft.chance(0.3):
-        draft.fail(0, seconds, 0.00005)
-    teams = sorted({each.team for each in draft.services.values()})
-    destinations = [Destination(f"{team}-chat", "webhook", team) for team in teams]
-    destinations += [Destination(f"{team}-other", draft.pick(*KINDS[1:]), team) for team in teams]
-    return World(
-        tuple(draft.services.values()),
-        tuple(destinations),
-        tuple(sorted(draft.events)),
-        seconds,
-        draft.locations,
-        seed=seed,
-        teams=tuple(map(Team, teams)),
-        epoch=EPOCH + draft.random.randrange(300),
-        scrape_every=draft.scrape_every,
-    )
+    if draft.chance(0.7):
+        draft.add_background(seconds)
+    return draft.world(seconds)

@@ -5,7 +5,7 @@ import zlib
 import numpy as np
 
 from tests.worlds.record import Count
-from tests.worlds.traffic.model import CLIENTS, PARTS, SERVERS
+from tests.worlds.traffic.model import CLIENTS, RARE_PART, SERVERS
 from tests.worlds.world import Event, Service, World
 
 SECOND, SERVER, CLIENT, PART = range(4)
@@ -18,8 +18,9 @@ class Load:
     def __init__(self, world: World, service: Service) -> None:
         self._world, self._service, self._traffic = world, service, service.traffic
         self._hosts = {source: list(self._traffic.hosts(source)) for source in (SERVERS, CLIENTS)}
-        self._faults = world.happenings(("requests_fail",), service.name)
-        sent = self._random("sent").poisson(self._rates())
+        self._parts = list(self._traffic.parts)
+        self._faults = world.happenings(("requests_fail", "background"), service.name)
+        sent = self._sent()
         # What only clients see never arrives. What only servers see is retried with success by a proxy between them.
         dropped = self._failures(sent, seen_by={CLIENTS})
         arrived = sent - dropped
@@ -33,18 +34,28 @@ class Load:
         cells = slice(int(since), int(until)), self._hosts[source].index(host)
         requests = self._requests[source][cells].sum(SECOND).tolist()
         failed = self._failed[source][cells].sum(SECOND).tolist()
-        return dict(zip(PARTS, map(Count, requests, failed), strict=True))
+        return dict(zip(self._parts, map(Count, requests, failed), strict=True))
 
-    def log(self, source: str) -> list[Count]:
-        """Return what all hosts of a source have counted in each second."""
+    def log(self, source: str, part: str) -> list[Count]:
+        """Return what all hosts of a source have counted in each second, of a part or of the whole service."""
+        columns = [self._parts.index(part)] if part else slice(None)
         hosts_and_parts = (1, 2)
-        requests = self._requests[source].sum(hosts_and_parts).tolist()
-        failed = self._failed[source].sum(hosts_and_parts).tolist()
+        requests = self._requests[source][..., columns].sum(hosts_and_parts).tolist()
+        failed = self._failed[source][..., columns].sum(hosts_and_parts).tolist()
         return list(map(Count, requests, failed))
+
+    def _sent(self) -> np.ndarray:
+        rates = self._rates()
+        sent = self._random("sent").poisson(rates)
+        if every := self._traffic.rare_every:  # like a cron job, it goes from the first client to the first server
+            rare = self._parts.index(RARE_PART)
+            sent[..., rare] = 0
+            sent[every::every, 0, 0, rare] = rates[every::every, 0, 0, rare] > 0
+        return sent
 
     def _rates(self) -> np.ndarray:
         rates = np.full(int(self._world.seconds), float(self._traffic.rate))
-        for shares in (self._traffic.hosts(SERVERS), self._traffic.hosts(CLIENTS), PARTS):
+        for shares in (self._traffic.hosts(SERVERS), self._traffic.hosts(CLIENTS), self._traffic.parts):
             rates = np.multiply.outer(rates, list(shares.values()))
         for fault in self._faults:
             rates[self._cells(fault)] *= fault.storm
@@ -69,7 +80,7 @@ class Load:
             slice(int(event.at), int(event.end)),
             one_or_all(self._hosts[SERVERS], event.host),
             one_or_all(self._hosts[CLIENTS], event.host),
-            one_or_all(list(PARTS), event.part),
+            one_or_all(self._parts, event.part),
         )
 
     def _random(self, purpose: str) -> np.random.RandomState:

@@ -5,6 +5,10 @@ from dataclasses import dataclass
 CHECKS, SERVERS, CLIENTS = "checks", "servers", "clients"
 PARTS = {"acme": 0.5, "globex": 0.3, "hooli": 0.15, "initech": 0.05}
 """The tenants or routes of every service, with their shares of its requests."""
+RARE_PART = "legacy"
+"""A further part of some services, which is hardly used."""
+WHOLE = ""
+"""In place of a part, this stands for the whole service."""
 PROBED_PART = "hooli"
 """Among routes, this stands for the one that the service's check requests."""
 SMALL_CLIENT, SMALL_CLIENT_SHARE = "client3", 0.05
@@ -18,6 +22,8 @@ class Traffic:
 
     fivenines reads the counters of the ``sources``, which a ``label`` may divide: ``tenant`` or ``route``. With
     ``prometheus_every``, it reads them from a Prometheus, in which each sample appears after ``prometheus_delay``.
+    With ``has_balancer``, the clients' counters are those of a load balancer, which lack the label.
+    With ``rare_every``, the ``RARE_PART`` makes one request in so many seconds.
     """
 
     rate: float = 100.0
@@ -28,6 +34,19 @@ class Traffic:
     prometheus_every: int = 0
     prometheus_delay: int = 0
     uptime_from: tuple[str, ...] = ()
+    has_balancer: bool = False
+    rare_every: int = 0
+
+    @property
+    def parts(self) -> dict[str, float]:
+        """The tenants or routes, with their shares of the requests."""
+        if self.rare_every:
+            return PARTS | {RARE_PART: 1 / (self.rare_every * self.rate)}
+        return PARTS
+
+    def knows_parts(self, source: str) -> bool:
+        """Return whether a source counts each part by itself."""
+        return bool(self.label) and not (source == CLIENTS and self.has_balancer)
 
     def hosts(self, source: str) -> dict[str, float]:
         """Return the servers or the clients, with their shares of the requests."""
@@ -40,7 +59,7 @@ class Traffic:
     def weight(self, part: str, host: str) -> float:
         """Return the share of the requests that a part has at a host. An empty name stands for all."""
         hosts = self.hosts(SERVERS) | self.hosts(CLIENTS)
-        return PARTS.get(part, 1.0) * hosts.get(host, 1.0)
+        return self.parts.get(part, 1.0) * hosts.get(host, 1.0)
 
     def part_name(self, service: str, part: str) -> str:
         """Return what fivenines calls a part. A check's path is the name of its service."""
@@ -56,7 +75,7 @@ class Traffic:
 
     def _source_settings(self, service: str, source: str) -> dict:
         settings = {"total": COUNTER, "bad": 'code=~"5.."'}
-        if self.label:
+        if self.knows_parts(source):
             settings["part"] = self.label
         domain = f"{source}.{service}.example:9090"
         if self.prometheus_every:
@@ -72,6 +91,10 @@ class Traffic:
         text = f"{self.rate:g} requests a second, counted by {counting}"
         if self.label:
             text += f" for each {self.label}"
+        if self.has_balancer:
+            text += ", which the clients do not know"
+        if self.rare_every:
+            text += f", one of {RARE_PART} every {self.rare_every} s"
         if self.prometheus_every:
             text += f", sampled by Prometheus every {self.prometheus_every} s and {self.prometheus_delay} s late"
         if self.uptime_from:

@@ -6,7 +6,7 @@ from tests.worlds.rules.allowances import Allowance
 from tests.worlds.rules.messages import Message
 from tests.worlds.rules.truth import SLACK, STAYS_DOWN, Violation
 from tests.worlds.traffic.all_clears import recovery_deadline
-from tests.worlds.traffic.truth import OUTLASTS_AFTER, Failure, TrafficTruth
+from tests.worlds.traffic.truth import MIN_WAIT, OUTLASTS_AFTER, Failure, TrafficTruth
 from tests.worlds.world import MUTES, Destination
 
 
@@ -16,7 +16,9 @@ def needless_messages(truth: TrafficTruth, destination: Destination) -> Iterator
     for message in truth.messages[destination.name]:
         named = [name for name in own if name in message.failing]
         failures = [each for name in named for each in truth.faults(name) if each.at < message.at]
-        if message.kind == "page" or (message.kind == "ticket" and named):
+        if message.kind == "page" or (
+            message.kind == "ticket" and named and message.incident not in truth.standing_tickets
+        ):
             violation = Violation(message.at, "needless_healthy", f"{message}, but nothing of its own has failed")
             yield from truth.check(failures, violation)
         if message.kind == "page" and failures:
@@ -51,6 +53,8 @@ def _objection(truth: TrafficTruth, destination: Destination, failure: Failure, 
     seconds = _apparent_seconds(truth, failure, at)
     if seconds < failure.wait:
         return "needless_blip"
+    if _is_mild(truth, failure, seconds):
+        return "needless_mild"
     if _is_explained(truth, destination, failure, at):
         return "needless_follower"
     was_paged = truth.pages_about(failure.service.name, destination, until=failure.at)
@@ -59,6 +63,17 @@ def _objection(truth: TrafficTruth, destination: Destination, failure: Failure, 
     if at > truth.deadline(failure, failure.end, truth.sample_seconds(failure.service), mutes=[]):
         return "needless_recovered"
     return None
+
+
+def _is_mild(truth: TrafficTruth, failure: Failure, seconds: float) -> bool:
+    """Return whether too few requests fail for a page, even with everything else that fails."""
+    if failure.is_of_checks:
+        return False
+    service = failure.service
+    others = sum(each.share for each in truth.ongoing_faults(failure))
+    for each in truth.background(service):
+        others += each.share * service.traffic.weight(each.part, each.host) * min(1.0, each.seconds / MIN_WAIT)
+    return not any(subject.may_page_within(seconds) for subject in failure.subjects(others))
 
 
 def _apparent_seconds(truth: TrafficTruth, failure: Failure, at: float) -> float:
@@ -83,7 +98,7 @@ def _is_explained(truth: TrafficTruth, destination: Destination, failure: Failur
 def _occasions(truth: TrafficTruth, destination: Destination, name: str, until: float) -> int:
     """Return how many pages a service may have had: one for each failure, however many sources see it, and so on."""
     failures = [each for each in truth.faults(name) if each.at < until]
-    starts = {each.at for each in failures}
+    starts = {each.at for each in failures if _may_have_paged(truth, each, until)}
     ended_mutes = {mute for each in failures for mute in truth.possible_mutes(each) if each.at < mute.end <= until}
     outlasted = {
         cause.end
@@ -93,7 +108,13 @@ def _occasions(truth: TrafficTruth, destination: Destination, name: str, until: 
     }
     # A pager is triggered when a return begins, and again if it stays down.
     returns = [each for each in failures if destination.is_pager and truth.is_recurrence(each)]
+    returns = [each for each in returns if not truth.is_relapse(each)]
     return len(starts) + len(ended_mutes) + len(outlasted) + len(returns)
+
+
+def _may_have_paged(truth: TrafficTruth, failure: Failure, until: float) -> bool:
+    wait = STAYS_DOWN if truth.is_relapse(failure) else failure.wait
+    return _apparent_seconds(truth, failure, until) >= wait and not truth.is_part_muted(failure, failure.at, until)
 
 
 def _count_withheld_pages(truth: TrafficTruth, destination: Destination, name: str) -> None:

@@ -5,11 +5,14 @@ from collections.abc import Iterator
 from tests.worlds.rules.allowances import Allowance
 from tests.worlds.rules.truth import PAGE_AGAIN, STAYS_DOWN, Violation
 from tests.worlds.traffic.all_clears import recovery_deadline
-from tests.worlds.traffic.truth import OUTLASTS_AFTER, TICKET_WAIT, Failure, TrafficTruth
+from tests.worlds.traffic.model import WHOLE
+from tests.worlds.traffic.truth import OUTLASTS_AFTER, TICK, TICKET_WAIT, Failure, TrafficTruth
 from tests.worlds.world import Destination
 
 CLEARLY = 1.2
 """Requests fail at random, so a rule about a threshold applies only to a share that is this far beyond it."""
+FAILURES_TO_BE_WORSE = 75
+"""The manual asks for 50, and chance needs a margin."""
 
 
 def missing_messages(truth: TrafficTruth, destination: Destination, failure: Failure) -> Iterator[Violation]:
@@ -20,19 +23,19 @@ def missing_messages(truth: TrafficTruth, destination: Destination, failure: Fai
         return
     yield from _named(truth, destination, failure)
     name = failure.service.name
-    ongoing = [each for each in truth.faults(name) if each.at < failure.at < each.end]
+    ongoing = truth.ongoing_faults(failure)
     pages = truth.pages_about(name, destination, until=failure.at)
     due = truth.page_deadline(failure)
     if truth.allows(Allowance.SHARED_PAGE, not ongoing and _may_share_a_page(truth, destination, failure)):
         return
     if truth.causes_of(failure):
         yield from _woken(truth, destination, failure, "outlasts_cause", _deadline_after_cause(truth, failure))
-    elif ongoing and pages:
-        if _is_worse(failure, ongoing):
-            yield from _woken_again(truth, destination, failure, pages[-1].at)
     elif truth.is_recurrence(failure):
-        due = truth.deadline(failure, failure.at, STAYS_DOWN + failure.wait, truth.possible_mutes(failure))
-        yield from _woken(truth, destination, failure, "stays_down", due)
+        rule = _rule_for_recurrence(truth, failure)
+        due = max(due, truth.deadline(failure, failure.at, STAYS_DOWN + failure.wait, truth.possible_mutes(failure)))
+        yield from _woken(truth, destination, failure, rule, due)
+    elif ongoing and pages:
+        yield from _woken_again(truth, destination, failure, pages[-1].at)
     else:
         yield from _woken(truth, destination, failure, _rule_for_first_page(truth, failure), due)
 
@@ -54,6 +57,12 @@ def _rule_for_first_page(truth: TrafficTruth, failure: Failure) -> str:
     if any(truth.faults(name) for name in truth.services if name != failure.service.name):
         return "paged_beside_another_service"
     return "paged_by_checks" if failure.is_of_checks else "paged_by_traffic"
+
+
+def _rule_for_recurrence(truth: TrafficTruth, failure: Failure) -> str:
+    if not truth.is_relapse(failure):
+        return "stays_down"
+    return "relapse_of_check" if failure.is_of_checks else "relapse_of_traffic"
 
 
 def _lasts_until(truth: TrafficTruth, failure: Failure, due: float) -> bool:
@@ -86,22 +95,35 @@ def _woken(
         yield from truth.check(pages, Violation(due, rule, text, name, destination.name))
 
 
-def _is_worse(failure: Failure, ongoing: list[Failure]) -> bool:
-    before = sum(each.share for each in ongoing)
-    after = before + failure.share * (1 - before)
-    reaches_half = before * CLEARLY <= 0.5 <= after / CLEARLY
-    has_multiplied = after / CLEARLY >= max(0.1, 5 * before)
-    is_further_part = failure.part and failure.part_share / CLEARLY >= 0.5
-    return bool(failure.is_of_checks or reaches_half or has_multiplied or is_further_part)
+def _rule_for_news(failure: Failure, ongoing: list[Failure]) -> str | None:
+    """Return the rule by which a failure pages although these others have, or None if their page may cover it."""
+    if failure.is_of_checks:
+        return "paged_for_further_check"
+    counted = [each for each in ongoing if not each.is_of_checks]
+    if failure.is_counted_by_part:
+        before = sum(each.part_share for each in counted if each.part in (WHOLE, failure.part))
+    else:
+        before = sum(each.share for each in counted)
+    if not before:
+        return "paged_for_further_part" if failure.part else "paged_for_the_rest"
+    after = before + failure.part_share * (1 - before)
+    return "paged_when_worse" if after / CLEARLY >= min(3 * before, before + 0.3) else None
 
 
 def _woken_again(
     truth: TrafficTruth, destination: Destination, failure: Failure, paged_at: float
 ) -> Iterator[Violation]:
-    due = truth.page_deadline(failure)
+    rule = _rule_for_news(failure, truth.ongoing_faults(failure))
+    seen_healthy_at = paged_at + TICK + 2 * truth.sample_seconds(failure.service)
+    if not rule or truth.allows(Allowance.LATE_TO_SHOW, rule != "paged_when_worse" and failure.at < seen_healthy_at):
+        return
+    seconds = failure.seconds_to_page
+    if rule == "paged_when_worse":
+        seconds = max(seconds, failure.seconds_for(FAILURES_TO_BE_WORSE))
+    due = truth.deadline(failure, failure.at, seconds, truth.possible_mutes(failure))
     if not any(paged_at < act.at <= failure.at for act in truth.acts_about(failure.service.name, "acknowledge")):
         due = max(due, truth.deadline(failure, paged_at, PAGE_AGAIN, truth.possible_mutes(failure)))
-    yield from _woken(truth, destination, failure, "paged_when_worse", due)
+    yield from _woken(truth, destination, failure, rule, due)
 
 
 def _may_share_a_page(truth: TrafficTruth, destination: Destination, failure: Failure) -> bool:

@@ -5,9 +5,10 @@ import pytest
 from tests.worlds.ci_seeds import CI_TRAFFIC_SEEDS
 from tests.worlds.coverage import worlds_by_rule
 from tests.worlds.playing.play import play
-from tests.worlds.search import TRAFFIC, TRAFFIC_TWINS, search, story
+from tests.worlds.search import FAULT_TWINS, TRAFFIC, TRAFFIC_TWINS, search, story
 from tests.worlds.traffic.generate import PLOTS
 from tests.worlds.traffic.oracle import TRAFFIC_RULES, examine_traffic
+from tests.worlds.twins.earlier_faults import PAIRS
 
 
 def assert_promises_hold(seeds, *, worlds_for_each_rule: int) -> None:
@@ -38,3 +39,10 @@ def test_a_further_source_lowers_no_downtime_and_delays_no_page():
     for seed, violations in search(range(len(PLOTS)), TRAFFIC_TWINS):
         if violations:
             pytest.fail(story(seed, violations[0], TRAFFIC_TWINS), pytrace=False)
+
+
+@pytest.mark.proof(part="twins")
+def test_an_earlier_fault_hides_no_page_and_changes_no_other_tenants_figure():
+    for seed, violations in search(range(len(PAIRS)), FAULT_TWINS):
+        if violations:
+            pytest.fail(story(seed, violations[0], FAULT_TWINS), pytrace=False)

@@ -5,11 +5,12 @@ from dataclasses import dataclass
 from math import inf
 from typing import NamedTuple
 
-from tests.worlds.record import Act, Record
+from tests.worlds.record import Act, Count, Record
 from tests.worlds.rules.allowances import Allowance
-from tests.worlds.rules.messages import Message
-from tests.worlds.rules.truth import ENGINE_ABSENCES, SLACK, Truth
-from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS, SMALL_CLIENT
+from tests.worlds.rules.messages import Message, standing_tickets
+from tests.worlds.rules.truth import ENGINE_ABSENCES, RETURN, SLACK, Truth
+from tests.worlds.traffic.evidence import Subject
+from tests.worlds.traffic.model import CHECKS, CLIENTS, RARE_PART, SERVERS, SMALL_CLIENT, WHOLE
 from tests.worlds.world import CLOCK_STEPS, MUTES, Destination, Event, Service
 
 # The manual's figures.
@@ -18,13 +19,13 @@ MIN_WAIT = 30.0
 TICKET_WAIT = 60.0
 OUTLASTS_AFTER = 30.0
 """Failed requests outlast a needed service if they are from so long after its recovery."""
-ALLOWED_SHARE = 0.0001
-"""What the default objective allows."""
+DEFAULT_OBJECTIVE = 0.9999
+LOW_OBJECTIVE, WAIT_AT_LOW_OBJECTIVE = 0.999, 45.0
 
-SERIOUS_SHARE = 0.04
-"""So much of a service or of a part surely puts 2 % of its budget at risk, and must page. Less may."""
-ENOUGH_FAILURES = 25
-"""So many failed requests, at a serious share, are surely evidence."""
+
+def allowed_share(service: Service) -> float:
+    """Return the share of a service's requests that its objective allows to fail."""
+    return 1 - (service.objective or DEFAULT_OBJECTIVE)
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,7 @@ class Failure:
     part: str = ""
     host: str = ""
     storm: int = 1
+    checks: tuple[str, ...] = ()
 
     @property
     def is_of_checks(self) -> bool:
@@ -54,7 +56,7 @@ class Failure:
     @property
     def is_serious(self) -> bool:
         """True if it must page, once it has lasted."""
-        return self.part_share >= SERIOUS_SHARE and not self.is_lone_client
+        return self.seconds_to_page < inf and not self.is_lone_client
 
     @property
     def is_wide(self) -> bool:
@@ -64,7 +66,32 @@ class Failure:
     @property
     def wait(self) -> float:
         """The time for which it must last to page."""
-        return self.service.page_after if self.is_of_checks else max(MIN_WAIT, self.service.page_after)
+        default = WAIT_AT_LOW_OBJECTIVE if self.service.objective == LOW_OBJECTIVE else 3.0
+        page_after = self.service.page_after or default
+        return page_after if self.is_of_checks else max(MIN_WAIT, page_after)
+
+    @property
+    def seconds_to_page(self) -> float:
+        """The time after which it has waited, and there is surely enough evidence."""
+        if self.is_of_checks:
+            return self.wait
+        return max(self.wait, min(each.seconds_to_page() for each in self.subjects()))
+
+    @property
+    def is_counted_by_part(self) -> bool:
+        """True if a source that knows the parts sees it."""
+        return any(self.service.traffic.knows_parts(source) for source in self.sources - {CHECKS})
+
+    def subjects(self, other_share: float = 0.0) -> list[Subject]:
+        """Return the service and the parts that it hits, if ``other_share`` of the requests fail besides."""
+        traffic, allowed = self.service.traffic, allowed_share(self.service)
+        rate = traffic.rate * self.storm
+        subjects = [Subject(rate, self.share + other_share, allowed)]
+        for part, weight in traffic.parts.items():
+            if self.is_counted_by_part and self.part in (WHOLE, part):
+                share = self.part_share + other_share
+                subjects.append(Subject(rate * weight, share, allowed, is_part=True, is_regular=part == RARE_PART))
+        return subjects
 
     def seconds_for(self, failures: int) -> float:
         """Return the time in which so many real requests fail. Checks need no such evidence."""
@@ -90,13 +117,14 @@ class TrafficTruth(Truth):
             name: [_failure(service, event) for event in self.world.happenings(("error", "requests_fail"), name)]
             for name, service in self.services.items()
         }
+        self.standing_tickets = standing_tickets(record)
         self.has_clock_step = any(act.kind in CLOCK_STEPS for act in record.acts)
 
     # --- Services ---
 
     def faults(self, name: str | None) -> list[Failure]:
         """Return a service's failures, without the background errors that its objective allows."""
-        return [each for each in self.all_faults.get(name, []) if each.share > ALLOWED_SHARE]
+        return [each for each in self.all_faults.get(name, []) if each.part_share > allowed_share(each.service)]
 
     def causes_of(self, failure: Failure) -> list[Failure]:
         """Return the failures of the needed service that may explain this one."""
@@ -107,11 +135,35 @@ class TrafficTruth(Truth):
         """Return the service's failures that were over before this one."""
         return [each for each in self.faults(failure.service.name) if each.end <= failure.at]
 
+    def ongoing_faults(self, failure: Failure) -> list[Failure]:
+        """Return the service's failures that began before this one, and still last at its start."""
+        return [each for each in self.faults(failure.service.name) if each.at < failure.at < each.end]
+
     def is_recurrence(self, failure: Failure) -> bool:
-        """Return whether this is a return: the same sources have seen the same part fail before."""
+        """Return whether the same sources, no more and no fewer, saw the same subjects fail within half an hour."""
+        if any(self._seen_of(each) == self._seen_of(failure) for each in self.ongoing_faults(failure)):
+            return False  # they have not recovered in between
         return any(
-            failure.sources <= each.sources and each.part in ("", failure.part) for each in self.earlier_faults(failure)
+            self._seen_of(each) == self._seen_of(failure) and failure.at < each.end + RETURN
+            for each in self.earlier_faults(failure)
         )
+
+    def is_relapse(self, failure: Failure) -> bool:
+        """Return whether this is a recurrence while another failure has kept the alert open."""
+        return self.is_recurrence(failure) and bool(self.ongoing_faults(failure))
+
+    def _seen_of(self, failure: Failure) -> set[tuple]:
+        together = [each for each in self.faults(failure.service.name) if each.at == failure.at]
+        return {(each.sources, each.part, each.checks) for each in together}
+
+    def background(self, service: Service) -> list[Event]:
+        """Return the errors that a service has like any real site, and that must wake nobody."""
+        return self.world.happenings(("background",), service.name)
+
+    def counted(self, service: Service, source: str, part: str, span: Span) -> Count:
+        """Return the requests of a part, or of the whole service, that a source saw in a span."""
+        counts = self.record.counts[service.name, source, part][int(span.at) : int(span.end)]
+        return Count(sum(each.requests for each in counts), sum(each.failed for each in counts))
 
     # --- What fivenines can know ---
 
@@ -146,6 +198,9 @@ class TrafficTruth(Truth):
         for gap in self.gaps(service):
             if self.allows(Allowance.COUNT_ACROSS_A_GAP, gap.at - seconds <= at <= gap.end + seconds):
                 seconds += gap.end - gap.at + self.source_delay(service)
+        bursts = [each for each in self.background(service) if each.seconds < TICK]
+        if self.allows(Allowance.BURST_NEARBY, any(abs(each.at - at) < seconds + MIN_WAIT for each in bursts)):
+            seconds += MIN_WAIT + sample
         return seconds
 
     def deadline(self, failure: Failure, since: float, seconds: float, mutes: list[Span]) -> float:
@@ -168,8 +223,7 @@ class TrafficTruth(Truth):
 
     def page_deadline(self, failure: Failure, since: float | None = None) -> float:
         """Return when a failure must have paged, counting from its start unless ``since`` is given."""
-        seconds = max(failure.wait, failure.seconds_for(ENOUGH_FAILURES))
-        return self.deadline(failure, since or failure.at, seconds, self.possible_mutes(failure))
+        return self.deadline(failure, since or failure.at, failure.seconds_to_page, self.possible_mutes(failure))
 
     # --- People ---
 
@@ -181,6 +235,11 @@ class TrafficTruth(Truth):
         """Return the silences and windows that name the failure's service, or its part."""
         acts = self.acts_about(failure.service.name, *MUTES)
         return [Span(act.at, act.end) for act in acts if act.part in ("", failure.part)]
+
+    def is_part_muted(self, failure: Failure, since: float, until: float) -> bool:
+        """Return whether a mute of only the failure's part lasts for all of that time."""
+        acts = self.acts_about(failure.service.name, *MUTES)
+        return any(act.part and act.part == failure.part and act.at <= since and until <= act.end for act in acts)
 
     def possible_mutes(self, failure: Failure) -> list[Span]:
         """Return those, and the windows of the service that it needs."""
@@ -200,7 +259,7 @@ class TrafficTruth(Truth):
 
 def _failure(service: Service, event: Event) -> Failure:
     if event.kind == "error":
-        return Failure(service, event.at, event.end, frozenset([CHECKS]))
+        return Failure(service, event.at, event.end, frozenset([CHECKS]), checks=event.failing_targets(service))
     return Failure(
         service,
         event.at,
