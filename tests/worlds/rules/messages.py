@@ -12,7 +12,14 @@ from math import inf
 from tests.worlds.record import Record, Request
 from tests.worlds.world import RENAMED
 
-HEADINGS = {"PAGE": "page", "UPDATE": "update", "REMINDER": "reminder", "RESOLVED": "resolved", "TICKET": "ticket"}
+HEADINGS = {
+    "PAGE": "page",
+    "UPDATE": "update",
+    "REMINDER": "reminder",
+    "RESOLVED": "resolved",
+    "CLOSED": "resolved",
+    "TICKET": "ticket",
+}
 NOBODY: frozenset[str] = frozenset()
 GROUP_BY = ("incident", "severity", "page")
 

@@ -94,7 +94,7 @@ def _unproven(truth: TrafficTruth, destination: Destination, belief: Belief) -> 
         is_right = not silence.at < belief.until < silence.end
         if silence.kind == "idle" and not is_right and all(each.part for each in hidden):
             has_waited = belief.until >= silence.at + IDLE_SECONDS - truth.blur(service, silence.at)
-            claims_recovery = "back after" in belief.ending.text
+            claims_recovery = "back after" in belief.ending.text or belief.ending.text.startswith("RESOLVED")
             is_right = (has_waited or truth.has_clock_step) and not claims_recovery
         text = f"{destination.name} gets an all-clear while {service.name} is {silence.kind}"
         yield from truth.check(is_right, Violation(belief.until, f"no_all_clear_while_{silence.kind}", text))

@@ -11,6 +11,7 @@ from tests.worlds.traffic.truth import Failure, Span, TrafficTruth
 from tests.worlds.world import Service
 
 TOLERANCE = 0.1
+MIN_REQUESTS, INTERVAL = 30, 300
 DEAD_AFTER = 10
 """A quiet part is down once so many of its requests have failed in a row."""
 
@@ -36,10 +37,12 @@ def shown_for_part(truth: TrafficTruth, service: Service, part: str) -> float:
 
 def _parts_with_a_promise(truth: TrafficTruth, service: Service) -> list[str]:
     """Return the parts that make 30 requests in five minutes, and the rare one if it dies."""
+    source, first_interval = service.traffic.sources[0], Span(0, INTERVAL)
+    parts = [each for each in PARTS if truth.counted(service, source, each, first_interval).requests >= MIN_REQUESTS]
     rare = [each for each in truth.faults(service.name) if each.part == RARE_PART]
     if any(each.end - each.at > each.seconds_for(DEAD_AFTER) for each in rare):
-        return [*PARTS, RARE_PART]
-    return list(PARTS)
+        parts.append(RARE_PART)
+    return parts
 
 
 def _compare(

@@ -89,7 +89,7 @@ def _untrue_parts(truth: TrafficTruth, page: Message, failures: list[Failure]) -
         and not truth.acts_about(service.name, "maintenance")
     ):
         failure = parts[found["part"]]
-        lost = sum(failed_shares(truth, service, failure.part)[: int(page.at)])
+        lost = sum(failed_shares(truth, service, failure.part)[int(failure.at) : int(page.at)])
         margin = failure.part_share * truth.seconds_to_notice(failure) + failure.seconds_for(2)
         is_true = service.traffic.uptime_from or abs(seconds_in(found["length"]) - lost) <= margin
         yield from truth.check(is_true, Violation(page.at, "true_part_cost", f"{page}: {found[0]}, not {lost:.0f} s"))
