@@ -15,5 +15,7 @@ CI_SHARDS = (
     ),
 )  # fmt: skip
 
-CI_TRAFFIC_SEEDS = (12, 18, 19, 24, 26, 28, 33, 70, 93, 97, 130, 134, 195)
+CI_TRAFFIC_SEEDS = (
+    4, 18, 28, 33, 34, 61, 68, 74, 83, 86, 91, 92, 99, 100, 129, 130, 132, 137, 146, 152, 155, 157, 160, 165, 183,
+)  # fmt: skip
 """Together they test every rule about traffic. ``python -m tests.worlds --traffic --choose --seeds 200`` picks them."""

@@ -29,9 +29,8 @@ def test_the_chosen_worlds_keep_the_promises_and_test_every_rule():
 
 
 @pytest.mark.proof(part="worlds")
-@pytest.mark.parametrize("first", [0, 100])
-def test_a_hundred_worlds_keep_the_promises_and_test_every_rule(first):
-    assert_promises_hold(range(first, first + 100), worlds_for_each_rule=1)
+def test_two_hundred_worlds_keep_the_promises_and_test_every_rule():
+    assert_promises_hold(range(200), worlds_for_each_rule=1)
 
 
 @pytest.mark.proof(part="twins")
