@@ -176,6 +176,15 @@ class CounterAlert:
         ratio_low = max(incident.evidence.share_low, recent_ratio_low(counter_set, self.rows))
         return replace(incident, evidence=replace(incident.evidence, share_low=ratio_low))
 
+    def has_improved_since(self, at: float, counter_set: CounterSet) -> bool:
+        """Return whether the alert's rows have surely failed less often since ``at`` than from its start until then."""
+        bad_before, requests_before = _totals(counter_set, self.rows, self.since, at - TICK_SECONDS)
+        bad, requests = _totals(counter_set, self.rows, at, counter_set.at or 0)
+        if not requests_before or not requests:
+            return False
+        _, ratio_high = jeffreys_interval(bad, requests)
+        return ratio_high < bad_before / requests_before
+
     def quiet_seconds_needed(self, counter_set: CounterSet) -> float:
         """Return the time without failures after which the alert may close.
 

@@ -52,8 +52,9 @@ class TableIncidents(AlertTracker):
         region: str,
         context_of: Callable[[CounterAlert], AlertContext] = default_context,
         is_already_reported: Callable[[CounterAlert, Incident, float], bool] = lambda *_: False,
+        has_ended_with_cause: Callable[[CounterAlert, int], bool] = lambda *_: False,
     ) -> None:
-        super().__init__(context_of, is_already_reported)
+        super().__init__(context_of, is_already_reported, has_ended_with_cause)
         self._region = region
 
     def _cover_failing_rows(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:

@@ -33,6 +33,7 @@ from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.counters.views import slow_to_detect_tables
+from cfa.incidents.counter_inputs import Cause
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import with_details
 from cfa.incidents.triage import Triage
@@ -113,7 +114,7 @@ class RequestFailureDetector:
         """
         region, objective, false_pages_per_year, groups = settings
         self.counter_set = CounterSet(objective, false_pages_per_year, groups, inventory.has_traffic_alert)
-        self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported)
+        self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported, self._has_ended_with_cause)
         self.inherited = InheritedIncidents(self._alert_context)
         self._trackers: dict[str, AlertTracker] = {"inherited": self.inherited, "incidents": self.alerts}
         """All sets of alerts, by their key in a snapshot."""
@@ -269,6 +270,20 @@ class RequestFailureDetector:
         same = [other for other in self.alerts.all_incidents if other.state == "open" and other.scope == incident.scope]
         return any(not self._triage.is_explained(other) for other in same)
 
+    def _has_ended_with_cause(self, alert: CounterAlert, at: int) -> bool:
+        """Return whether an incident that explains the alert has closed, and the tables have failed less since then.
+
+        A table with few requests takes minutes to prove by itself that a zone's outage is over. A mild fault in that
+        time would inherit the outage's start, operations and failure ratio, and then its own cause could not explain it.
+        """
+        incident = self.alerts.draft_incident(alert, at, self.counter_set)
+        # Take every cause since the first failure, because that may be long before the alert had enough evidence.
+        for cause in self._causes(alert, incident, alert.since):
+            closed_at = self._triage.incidents[cause.id].incident.closed_at
+            if closed_at is not None and alert.has_improved_since(closed_at, self.counter_set):
+                return True
+        return False
+
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
         if self.inherited.alert_of(incident):
@@ -287,7 +302,14 @@ class RequestFailureDetector:
         return self.inherited.standing_for(table, self.counter_set)
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
-        """Return the ids of the paged incidents that explain the alert's current run of failures.
+        """Return the ids of the alert's causes, and note that its failures so far are explained if it has any."""
+        causes = self._causes(alert, incident, at)
+        if causes:
+            alert.spell_at = alert.failed_at  # a later cause need only explain later failures
+        return [cause.id for cause in causes]
+
+    def _causes(self, alert: CounterAlert, incident: Incident, at: float) -> list[Cause]:
+        """Return the paged incidents that explain the alert's current run of failures, and were not over by ``at``.
 
         Failures from before a pause are not considered, because they may have had another cause.
         """
@@ -303,9 +325,7 @@ class RequestFailureDetector:
         if self.counter_set.is_part[alert.rows].any():
             # A failing zone or region of the store may explain any table, but says nothing about a service.
             causes = [cause for cause in causes if cause.table is not None]
-        if causes:
-            alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
-        return [cause.id for cause in causes]
+        return causes
 
     def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:
         """Take over an open incident that another detector opened, when an older snapshot is loaded."""

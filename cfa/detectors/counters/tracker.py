@@ -51,14 +51,17 @@ class AlertTracker(ABC):
         self,
         context_of: Callable[[CounterAlert], AlertContext] = default_context,
         is_already_reported: Callable[[CounterAlert, Incident, float], bool] = lambda *_: False,
+        has_ended_with_cause: Callable[[CounterAlert, int], bool] = lambda *_: False,
     ) -> None:
         """Start with no alerts.
 
         ``context_of`` supplies details about an alert beyond its counts. ``is_already_reported`` returns whether
-        another incident already covers a new one, which is then not opened.
+        another incident already covers a new one, which is then not opened. ``has_ended_with_cause`` returns whether
+        the failure of an alert without an incident was part of another incident, and is over now.
         """
         self._context_of = context_of
         self._is_already_reported = is_already_reported
+        self._has_ended_with_cause = has_ended_with_cause
         self.open: list[CounterAlert] = []
         self.closed: list[CounterAlert] = []
 
@@ -119,6 +122,10 @@ class AlertTracker(ABC):
     ) -> list[IncidentEvent]:
         """Close the alert, or open, escalate or refresh its incident, as this tick's counts require."""
         self._update_evidence(alert, tick)
+        if alert.incident is None and self._has_ended_with_cause(alert, tick.at):
+            self._close_alert(alert, "recovered", tick.at, counter_set)
+            alert.is_known = True  # its cause has reported it, however long ago
+            return []
         end_reason = self._check_recovery(alert, tick_counts, tick, counter_set) if tick_counts else None
         if end_reason is not None:
             return self._close_alert(alert, end_reason, tick.at, counter_set)
@@ -216,6 +223,20 @@ class AlertTracker(ABC):
 
         No incident is opened if another one already reports the same failure.
         """
+        events = self._events_of(alert, signal, reason, at, counter_set)
+        if alert.incident is None and self._is_already_reported(alert, events[-1].incident, float(at)):
+            return []
+        alert.incident, alert.told_at = events[-1].incident, at
+        return events
+
+    def draft_incident(self, alert: CounterAlert, at: int, counter_set: CounterSet) -> Incident:
+        """Return the ticket that an alert without an incident would open now, to compare it with other incidents."""
+        return self._events_of(alert, AlarmSignal.TICKET, "evidence_not_sustained", at, counter_set)[-1].incident
+
+    def _events_of(
+        self, alert: CounterAlert, signal: AlarmSignal, reason: str, at: int, counter_set: CounterSet
+    ) -> list[IncidentEvent]:
+        """Return the events that ``signal`` would cause, without changing the alert."""
         detection = Detection(
             signal,
             reason,
@@ -226,9 +247,6 @@ class AlertTracker(ABC):
         _, events = apply_detection(
             alert.incident, AlarmState.OK if alert.incident is None else AlarmState.ALARM, detection
         )
-        if alert.incident is None and self._is_already_reported(alert, events[-1].incident, float(at)):
-            return []
-        alert.incident, alert.told_at = events[-1].incident, at
         return events
 
     def _refresh(self, alert: CounterAlert, old: Incident, at: int, counter_set: CounterSet) -> list[IncidentEvent]:

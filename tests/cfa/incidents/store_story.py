@@ -47,9 +47,24 @@ def bad_table(table, share=1.0, start=20, end=FOREVER) -> Fault:
     return Fault(lambda request: request.table == table, share, start, end)
 
 
-def bad_zone(zone, start) -> Fault:
+def bad_router(router, start, end) -> Fault:
+    """Return a fault of one router."""
+    return Fault(lambda request: request.router == router, 1.0, start, end)
+
+
+def bad_zone(zone, start, end=FOREVER) -> Fault:
     """Return a fault of all routers of a zone."""
-    return Fault(lambda request: request.router.startswith(zone), 1.0, start, FOREVER)
+    return Fault(lambda request: request.router.startswith(zone), 1.0, start, end)
+
+
+def busy_traffic(_operation: OperationClass, _rng: random.Random) -> list[str]:
+    """Return the router of each request that a busy table gets in one second."""
+    return ROUTERS * 3
+
+
+def light_traffic(operation: OperationClass, rng: random.Random) -> list[str]:
+    """Do the same for a table with one write and two reads a second, which is near the demo's traffic."""
+    return rng.choices(ROUTERS, k=1 if operation is OperationClass.WRITE else 2)
 
 
 class StoreStory(Story):
@@ -61,6 +76,7 @@ class StoreStory(Story):
         cfa = {"objectives": {"default": 0.9999, "tables": {"orders": 0.99999}}}
         super().__init__(services, locations=ZONES, canary=canary, cfa=cfa, **sections)
         self.faults = list(faults)
+        self.traffic = busy_traffic
         self.shop_broken_from = FOREVER
         self._delays = {source: position * lag for position, source in enumerate(order)}
         self._seed = seed
@@ -116,7 +132,8 @@ class StoreStory(Story):
         rng = random.Random(f"requests {self._seed} {second}")  # servers and customers count the same requests
         readings = []
         for table, operation in product(("orders", "sessions"), OPERATIONS):
-            failed = [self._fails(Request(table, router, operation), second, rng, source) for router in ROUTERS * 3]
+            requests = [Request(table, router, operation) for router in self.traffic(operation, rng)]
+            failed = [self._fails(request, second, rng, source) for request in requests]
             counts = Counter(Outcome.SERVER_FAULT if fails else Outcome.SUCCESS for fails in failed)
             series = Series(vantage=source, host=str(source), zone="az1", operation=operation, table=table)
             readings.append(Reading(series=series, at=int(START) + second, counts=counts))

@@ -6,7 +6,17 @@ import pytest
 
 from fivenines_core.wire.observation import Vantage
 from tests.cfa.detectors.checks.story import team
-from tests.cfa.incidents.store_story import FOREVER, SOURCES, Fault, StoreStory, bad_table, bad_version, bad_zone
+from tests.cfa.incidents.store_story import (
+    FOREVER,
+    SOURCES,
+    Fault,
+    StoreStory,
+    bad_router,
+    bad_table,
+    bad_version,
+    bad_zone,
+    light_traffic,
+)
 
 pytestmark = pytest.mark.slow
 PROOF = pytest.mark.proof(part="drills")
@@ -125,6 +135,45 @@ def test_a_table_pages_if_the_probes_locate_nothing(end, paged_by):
     assert story.evaluator.triage.waiting_tables()
     story.restart()
     assert story.play(paged_by) == [ORDERS]
+
+
+# --- The same version after other outages, from which tables with few requests are slow to recover ---
+
+
+def lightly_used_store(*faults: Fault, seed: int = 1) -> StoreStory:
+    """Return a story whose tables get three requests a second."""
+    story = StoreStory(*faults, seed=seed)
+    story.traffic = light_traffic
+    return story
+
+
+@PROOF
+@pytest.mark.parametrize("seed", range(1, 21))
+def test_the_version_pages_once_with_light_traffic(seed):
+    assert lightly_used_store(bad_version(), seed=seed).play(220) == [VERSION]
+
+
+@pytest.mark.parametrize(
+    ("pause", "seed"),
+    [
+        pytest.param(pause, seed, marks=() if (pause, seed) == (10, 10) else PROOF)
+        for pause in (10, 60)
+        for seed in range(1, 21)
+    ],
+)
+def test_the_version_pages_once_after_other_outages(pause, seed):
+    bad_region = Fault(lambda _: True, 1.0, 60, 90)
+    outages = (bad_router("az1-router-2", 10, 30), bad_region, bad_zone("az1", 120, 150))
+    start = 150 + pause
+    story = lightly_used_store(*outages, bad_version(start=start), seed=seed)
+    earlier_pages = story.play(start)
+    assert story.play(start + 200) == [*earlier_pages, VERSION]
+
+
+@pytest.mark.parametrize("share", [0.1, pytest.param(0.3, marks=PROOF)])
+def test_a_table_that_fails_less_after_a_zones_outage_still_pages(share):
+    story = lightly_used_store(bad_zone("az1", 20, 50), bad_table("orders", share))
+    assert story.play(220) == ["zone az1", ORDERS]
 
 
 # --- A table that the shop needs ---
