@@ -30,8 +30,8 @@ Customers use some routers and partitions more than others.
 class Cause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
-    Of all requests for these ``operations`` in the region, ``share`` is the fraction that fail because of it. ``table``
-    is set if the incident affects only that table or service.
+    Of all requests for these ``operations`` in the region, at most the fraction ``share`` fails because of it.
+    ``table`` is set if the incident affects only that table or service.
     """
 
     id: str

@@ -57,7 +57,8 @@ def _to_cause(incident: Incident, table: str | None) -> Cause:
     # A failing storage node may lead all partitions of a small table, and so get all of that table's requests.
     if "node" in incident.scope:
         extent = 1.0
-    failure_ratio = incident.evidence.share * extent
+    # Take the upper confidence bound, or a table would page whenever the probes happen to fail less than their share.
+    failure_ratio = incident.evidence.share_high * extent
     return Cause(
         id=incident.id,
         began_at=incident.first_failure_at,
