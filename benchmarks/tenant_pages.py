@@ -1,11 +1,14 @@
 """Serve the metrics pages of services that count their requests by tenant and status code.
 
 Every tenant has new successes on every page. One tenant in ten has a new 404, and each page has one new 500, which is
-within the objective. Pages are compressed on request, as Prometheus' client libraries do.
+within the objective. With ``BENCH_ERRORS=0.002``, that share of every tenant's requests fails too.
+
+Pages are compressed on request, as Prometheus' client libraries do.
 """
 
 import contextlib
 import gzip
+import os
 import threading
 import time
 from collections.abc import Iterator
@@ -16,6 +19,7 @@ import numpy as np
 COUNTER = "api_requests_total"
 CODES = (200, 404, 500)
 SUCCESSES_PER_PAGE = 20_000
+ERROR_SHARE = float(os.environ.get("BENCH_ERRORS", "0"))
 
 
 class Replica:
@@ -44,6 +48,7 @@ class Replica:
             self._counts[:, 0] += 1 + self._random.poisson(SUCCESSES_PER_PAGE / tenants, tenants)
             self._counts[:, 1] += self._random.random(tenants) < 0.1
             self._counts[self._random.integers(tenants), 2] += 1
+            self._counts[:, 2] += self._random.poisson(ERROR_SHARE * SUCCESSES_PER_PAGE / tenants, tenants)
         if not self.pages:
             self._at_first_page = int(self._counts.sum())
         self.pages += 1

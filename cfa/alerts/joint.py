@@ -129,7 +129,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.traffic = replace(alert.traffic, further_parts=tuple(self.coverage.further_parts))
 
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
-        signs = signs_of(report.description, self.parts)
+        signs = signs_of(report, self.parts)
         do_checks_fail = bool(alert.targets) and self.checks_up_since < (alert.unbroken_since or NEVER)
         if do_checks_fail:
             # Traffic that fails with the checks is part of their outage, even if it did not notice the last one.

@@ -2,18 +2,18 @@
 
 from collections.abc import Collection, Iterable
 
-from cfa.detectors.traffic.report import WHOLE
-from fivenines_core.wire.traffic import FailingTraffic
+from cfa.detectors.traffic.report import WHOLE, TrafficReport
 
 CHECKS = "checks"
 _PART = "part "
 _HEALTHY = "not "
 
 
-def signs_of(traffic: FailingTraffic, parts: Iterable[str]) -> list[str]:
+def signs_of(report: TrafficReport, parts: Iterable[str]) -> list[str]:
     """Return the signs of failing traffic. A source that has no counts of its time yet gives none."""
+    traffic = report.description
     signs = [source.name for source in traffic.sources]
-    signs += [_HEALTHY + source for source in traffic.healthy_sources]
+    signs += [_HEALTHY + source for source in (*traffic.healthy_sources, *report.idle_sources)]
     signs += [_PART + part for part in (parts if traffic.is_limited_to_parts else [WHOLE])]
     return signs
 

@@ -1,7 +1,13 @@
-"""Find out when a failure began, and since when its subject has not been seen to work (pure)."""
+"""Find out when a failure began, and since when its subject has not been seen to work (pure).
+
+Replicas are sampled in turn, so if one of them fails, its counts alternate with healthy ones. Shares are therefore those
+of *rounds*, which have one count of each replica.
+"""
 
 from collections.abc import Sequence
 from itertools import accumulate
+
+from msgspec.structs import replace
 
 from cfa.detectors.traffic.failure import STRAY_FRACTION, Failure
 from cfa.detectors.traffic.tally import Tally, total
@@ -12,30 +18,69 @@ MIN_FAILURES_FOR_SHARE = 5
 WORKED_EVIDENCE = 6.0
 MAX_PAUSE_SECONDS = 900.0
 """Failed requests that are further apart than this are not taken for one failure."""
+JITTER_FRACTION = 0.1
+"""The time between two samples of one replica may be this much shorter than usual."""
 _MAX_BACKGROUND = 0.99
 
 
 def date(failure: Failure, counts: Sequence[Tally], of_others: float = 0.0) -> None:
     """Fill a new failure from its subject's latest counts. ``of_others`` is the failed share of the other parts."""
     background = min(max(failure.healthy_share, of_others), _MAX_BACKGROUND)
-    first = _first_count(counts, background)
-    end = first + _failing_length(counts[first:], failure.healthy_share)
-    failure.counted = total(counts[first:end])
+    rounds = _rounds(counts, failure.sample_seconds)
+    totals = [total(each) for each in rounds]
+    first_round = _first_round(totals, background, of_others)
+    end_round = first_round + _failing_length(totals[first_round:], failure.healthy_share)
+
+    first = sum(map(len, rounds[:first_round]))
+    end = sum(map(len, rounds[:end_round]))
+    # Within those rounds, the failure begins and ends with a count of a failing replica.
+    while counts[first].share < totals[first_round].share / 2:
+        first += 1
+    while counts[end - 1].share < totals[end_round - 1].share / 2:
+        end -= 1
+
+    failure.counted = _with_likely_start(total(counts[first:end]), counts[first], failure.sample_seconds)
     failure.recent_share = failure.counted.share
     failure.quiet = total(counts[end:])
     failure.usual_per_second = total(counts[:first]).per_second
-    failure.traced_to = failure.counted.since
+    failure.traced_to, _ = failure.counted.first_failing
 
 
-def _first_count(counts: Sequence[Tally], background: float) -> int:
-    first = change_point([(count.good, count.bad) for count in counts], background)
-    # The count in which a failure begins is partly healthy, so its share may be nearer to the counts before it.
+def _rounds(counts: Sequence[Tally], sample_seconds: float) -> list[list[Tally]]:
+    """Divide counts into rounds, of which the last is complete."""
+    rounds: list[list[Tally]] = []
+    for count in reversed(counts):
+        if rounds and rounds[-1][0].until - count.until < (1 - JITTER_FRACTION) * sample_seconds:
+            rounds[-1].append(count)
+        else:
+            rounds.append([count])
+    return [each[::-1] for each in reversed(rounds)]
+
+
+def _first_round(rounds: Sequence[Tally], background: float, of_others: float) -> int:
+    first = change_point([(each.good, each.bad) for each in rounds], background)
+    # The round in which a failure begins is partly healthy, so its share may be nearer to those before it.
     while first > 0:
-        before = counts[first - 1]
-        if before.bad < MIN_FAILURES_FOR_SHARE or not is_clearly_worse(before.share, background):
+        before = rounds[first - 1]
+        earlier = total(rounds[: first - 1])
+        usual = min(background, max(earlier.share, of_others)) if earlier.requests else background
+        if before.bad < MIN_FAILURES_FOR_SHARE or not is_clearly_worse(before.share, usual):
             break
         first -= 1
     return first
+
+
+def _with_likely_start(counted: Tally, first: Tally, sample_seconds: float) -> Tally:
+    """Narrow the start of a failure whose first count is the sum of many samples.
+
+    If that count covers a minute, and has half of the failure's share, the failure began about 30 s before its end.
+    """
+    seconds = first.until - first.since
+    if not first.bad or seconds < 2 * sample_seconds:
+        return counted
+    failing_seconds = max(sample_seconds, round(seconds * min(1.0, first.share / counted.share)))
+    start = first.until - failing_seconds
+    return replace(counted, first_failing=(start, start + sample_seconds))
 
 
 def _failing_length(counts: Sequence[Tally], healthy_share: float) -> int:
@@ -50,7 +95,8 @@ def trace_back(failure: Failure, counts: Sequence[Tally]) -> None:
     counted = failure.counted
     _, began_by = counted.first_failing
     better = Tally()
-    for count in reversed([count for count in counts if count.until < began_by]):
+    earlier = [count for count in counts if count.until < began_by]
+    for count in map(total, reversed(_rounds(earlier, failure.sample_seconds))):
         better += count
         if is_clearly_worse(counted.share, better.share):
             # Where every request fails, a single success shows that this was not so before.

@@ -32,9 +32,6 @@ def describe(
         shares[failure.source] = min(1.0, shares.get(failure.source, 0.0) + failure.share_of_all)
     worst_name = max(shares, key=lambda name: shares[name])
     main = max((each for each in shown if each.source == worst_name), key=lambda each: each.share_of_all)
-    # A balancer may know no zones, so the servers supply those if they see the same failure.
-    do_servers_agree = shares.get("servers", 0.0) * SAME_FAULT_FACTOR >= shares[worst_name]
-    servers = sources["servers"] if do_servers_agree and "servers" in shares else None
 
     healthy = []
     for name in sorted(sources.keys() - shares.keys()):
@@ -43,6 +40,10 @@ def describe(
             shares[name] = share
         elif share is not None:
             healthy.append(name)
+
+    # A balancer may know no zones, so the servers supply those if they see the same failure.
+    do_servers_agree = shares.get("servers", 0.0) * SAME_FAULT_FACTOR >= shares[worst_name]
+    servers = sources["servers"] if do_servers_agree and "servers" in shares else None
 
     echoed = {part for failure in shown for part in failure.echo_of}
     of_parts = [each for each in shown if each.part != WHOLE] or [each for each in failures if each.part in echoed]

@@ -99,7 +99,7 @@ class TrafficDetector:
         if _source_of(parts) != "clients":
             return False
         attempts_at = self._traffic(service).source("clients").hosts.attempts_at
-        host = _host_name(parts.series.host, service)
+        host = self._host_name(parts.series.host, service)
         if parts.series.level is Level.ATTEMPT:
             attempts_at[host] = at
         return parts.series.level is Level.CALL and host in attempts_at
@@ -129,7 +129,7 @@ class TrafficDetector:
         if target.target.endswith("/durations"):
             return None
         hosts = self._traffic(service).source(source).hosts
-        hosts.record_scrape(_host_name(target.target, service), at, is_read=target.up)
+        hosts.record_scrape(self._host_name(target.target, service), at, is_read=target.up)
         if not target.up:
             return None
         return ReadTime(service, float(int(at)), float(int(at) + 1))
@@ -168,9 +168,16 @@ class TrafficDetector:
             places: dict[Dimension, str] = {
                 "zone": series.zone,
                 "version": series.software_version or "",
-                "host": _host_name(series.host, service),
+                "host": self._host_name(series.host, service),
             }
             source.add(places, counts)
+
+    def _host_name(self, target: str, service: str) -> str:
+        """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
+        # A count that was under way at the rename still has the former name.
+        owner, _, host = target.partition("/")
+        is_scraped = bool(host) and self._inventory.renames.name(owner) == service
+        return host.removeprefix("clients/") if is_scraped else target
 
     # --- Ticks ---
 
@@ -270,8 +277,3 @@ def _as_single_part(service: str, reading: Reading) -> PartReadings:
         counts={outcome: {part: count} for outcome, count in reading.counts.items() if count},
         covered_seconds=reading.covered_seconds,
     )
-
-
-def _host_name(target: str, service: str) -> str:
-    """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
-    return target.removeprefix(f"{service}/").removeprefix("clients/")

@@ -30,15 +30,20 @@ def level_of(failure: Failure, counts: CountTable, complete_until: float) -> Lev
 
 def shown_time(failure: Failure, counts: CountTable, complete_until: float) -> Span:
     """Return the time whose share describes a failure: all of it, unless the share has changed since its start."""
-    failed_after, failed_by = failure.counted.last_failing
-    # Like the first count, the one in which it has ended is partly healthy.
-    until = min(complete_until, failed_after if failure.quiet.requests else failed_by)
-    throughout = _with_enough_requests(failure, counts, until - failure.counted.since, until)
-    lately = _with_enough_requests(failure, counts, SHOWN_SECONDS, until)
+    counted = failure.counted
+    _, began_by = counted.first_failing
+    failed_after, failed_by = counted.last_failing
+    latest_at = min(complete_until, failed_by)
+    # Like the first count, the last may be partly healthy. It can show that the share has risen, but not that it fell.
+    sure_until = min(latest_at, failed_after) if failed_after - began_by >= failure.sample_seconds else latest_at
+    throughout = _with_enough_requests(failure, counts, sure_until - counted.since, sure_until)
     overall = counts.between(*throughout)
-    latest = counts.between(*lately)
     if not overall.failed:
-        return failure.counted.since, failure.counted.until
+        return counted.since, counted.until
+
+    latest_times = [_with_enough_requests(failure, counts, SHOWN_SECONDS, until) for until in (sure_until, latest_at)]
+    lately = max(latest_times, key=lambda span: counts.between(*span).share)
+    latest = counts.between(*lately)
     differs = not overall.share / CHANGED_FACTOR < latest.share < overall.share * CHANGED_FACTOR
     is_chance = evidence_against(overall.share, latest.share, latest.requests) < CHANGED_EVIDENCE
     return lately if latest.failed and differs and not is_chance else throughout

@@ -111,6 +111,8 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     failures: tuple[TrafficFailure, ...]
     parts_failing_alike: set[str]
     """The parts that meet the paging rule within a failure of the whole."""
+    idle_sources: tuple[TrafficSource, ...]
+    """The sources that see no failure, because they get no requests."""
     dark_at: float
     """The latest time at which all checks were down and no request succeeded."""
     description: FailingTraffic

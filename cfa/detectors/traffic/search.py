@@ -76,7 +76,7 @@ class Search:
             whole.parts.update(each.subject for each in alike if each.subject not in whole.spared)
             self._split_off_parts(whole)
             self._recount_whole(whole, departed=failures.keys() - known)
-        else:
+        elif WHOLE not in self._subjects.suspects:  # or else the whole is about to fail, and they with it
             for candidate in alike:
                 self._open(candidate)
 

@@ -96,6 +96,7 @@ class ServiceTraffic(msgspec.Struct):
         return TrafficReport(
             failures=tuple(failures),
             parts_failing_alike={part for whole in wholes if whole for part in whole.parts},
+            idle_sources=tuple(name for name, source in self.sources.items() if source.is_idle(now)),
             dark_at=self.dark_at,
             description=description,
             stretches=self.recording.downtime(service.uptime_from),

@@ -90,6 +90,10 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Return whether it has had no counts for much longer than is usual."""
         return now - self.requested_at > UNREAD_SECONDS + 2 * self.sample_seconds
 
+    def is_idle(self, now: float) -> bool:
+        """Return whether it has no failure, and is read without showing requests, as behind a dead balancer."""
+        return not self.has_failures and self._idle_seconds(self.requested_at, now) > TICK_SECONDS + self.sample_seconds
+
     def follow_label(self, label: str, now: float) -> None:
         """Note the ``part`` setting. After a change, the whole goes on with the worst failure of the former parts."""
         if self.part_label not in (None, label):

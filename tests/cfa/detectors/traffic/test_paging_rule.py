@@ -136,6 +136,21 @@ def test_a_tenant_that_gives_up_is_not_called_resolved():
     assert story.headlines() == ["PAGE api: tenant elm is down", "CLOSED"]
 
 
+@slow
+def test_one_dead_replica_of_six_that_are_sampled_in_turn_is_one_page():
+    story = BusyService()
+    for number in range(120):
+        story.second += 10
+        series = Series(
+            vantage=Vantage.SERVER, host=f"web{number % 6}", zone="", operation=OperationClass.CHECK, table="api"
+        )
+        outcome = Outcome.SERVER_FAULT if number >= 24 and number % 6 == 0 else Outcome.SUCCESS
+        at = int(START) + story.second - 1
+        story.tick([PartReadings(series=series, at=at, counts={outcome: {"acme": 600}}, covered_seconds=60)])
+    assert len(story.about_pages()) == 1
+    assert story.pages()[0] <= 310
+
+
 def test_a_client_that_counts_attempts_does_not_hide_the_calls_of_another():
     story = BusyService()
     attempts = Series(vantage=Vantage.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, table="api")
