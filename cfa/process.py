@@ -44,6 +44,7 @@ from cfa.features import Features
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
+from cfa.services.ledgers import CombinedLedgers
 from cfa.services.live import LiveUptime
 from cfa.services.unreadable import unwatched_services
 from cfa.state.database import EngineDatabase
@@ -100,12 +101,18 @@ def look_after_engine(
     troubles = TroubleMonitor(
         TROUBLES, list(clients.values()), committer, unwatched_services=lambda: unwatched_services(engine.evaluator)
     )
-    return {
+    ledgers = [clients[url] for url in config.ledger_urls]
+    tasks: dict[str, Work] = {
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
         "troubles": troubles.run,
-        "rebuild": StatisticsRebuilder(engine, database, [clients[url] for url in config.ledger_urls]).run,
+        "rebuild": StatisticsRebuilder(engine, database, ledgers).run,
     }
+    if services := engine.evaluator.services_without_usual_shares():
+        from cfa.services.usual_shares import UsualShareReader  # noqa: PLC0415
+
+        tasks["usual-shares"] = UsualShareReader(engine, CombinedLedgers(ledgers), services).run
+    return tasks
 
 
 @dataclass(frozen=True, slots=True)

@@ -172,6 +172,14 @@ class EvaluatorState:
             self.traffic = TrafficDetector(self.config, self.faults)
         return self.traffic
 
+    def services_without_usual_shares(self) -> list[str]:
+        """Return the services with traffic whose usual shares of failed requests have yet to be read from the ledger."""
+        inventory = self.config.inventory
+        followed = self.traffic.state().services if self.traffic else {}
+        names = {name for name, service in inventory.services.items() if service.part_labels} | followed.keys()
+        names -= {name for name, traffic in followed.items() if traffic.has_read_ledger}
+        return sorted(filter(inventory.has_traffic_alert, names))
+
     def paged_before_upgrade(self, table: str) -> Incident | None:
         """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
         return self.counters.paged_before_upgrade(table) if self.counters else None

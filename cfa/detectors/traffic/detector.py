@@ -16,6 +16,7 @@ from cfa.detectors.traffic.places import Dimension
 from cfa.detectors.traffic.report import KnownOfService, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
+from cfa.detectors.traffic.usual import UsualShares
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.spans import Span
 from cfa.uptime.record import RecordedOutage
@@ -178,6 +179,14 @@ class TrafficDetector:
         owner, _, host = target.partition("/")
         is_scraped = bool(host) and self._inventory.renames.name(owner) == service
         return host.removeprefix("clients/") if is_scraped else target
+
+    def adopt_usual_shares(self, name: str, shares: dict[TrafficSource, UsualShares], *, is_complete: bool) -> None:
+        """Give the usual shares from the ledger to those of a service's subjects that have none."""
+        traffic = self._traffic(name)
+        for source, usual in shares.items():
+            if source in traffic.sources or source in self._inventory.services[name].part_labels:
+                traffic.source(source).subjects.usual.adopt(usual)
+        traffic.has_read_ledger = is_complete
 
     # --- Ticks ---
 

@@ -45,6 +45,8 @@ class ServiceTraffic(msgspec.Struct):
     """The sources whose failure of the whole is explained by the other source's parts."""
     dark_at: Timestamp = NEVER
     """The latest tick in which all checks were down and no request succeeded."""
+    has_read_ledger: bool = False
+    """True once its subjects have got the usual shares that the ledger had for them."""
 
     @property
     def has_failures(self) -> bool:

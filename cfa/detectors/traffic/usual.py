@@ -1,7 +1,7 @@
 """Keep each subject's usual share of failed requests: the median of its last 48 half hours with requests (pure)."""
 
 from collections.abc import Iterable
-from math import nan
+from math import isnan, nan
 from statistics import median_low
 
 import msgspec
@@ -30,6 +30,14 @@ class UsualShares(msgspec.Struct):
     def learn(self, subject: str, shares: Iterable[float]) -> None:
         """Add the shares of a subject's next half hours."""
         self._set(subject, [*self._shares(subject), *shares])
+
+    def adopt(self, other: "UsualShares") -> None:
+        """Take over the half hours of the subjects that have no usual share here."""
+        for subject, half_hours in other.half_hours.items():
+            if half_hours and isnan(self.of(subject)):
+                self.half_hours[subject] = half_hours
+                if subject in other.above_zero:
+                    self.above_zero[subject] = other.above_zero[subject]
 
     def forget(self, subject: str) -> None:
         """Forget a subject."""

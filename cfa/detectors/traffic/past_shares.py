@@ -1,0 +1,134 @@
+"""Work out usual shares from the ledger's half hours, for subjects that the detector has yet to learn (pure).
+
+The arrays here have a row for each half hour, the oldest first, and a column for each part.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+import numpy as np
+
+from cfa.detectors.traffic.count_table import Array, Sums
+from cfa.detectors.traffic.paging_rule import DEAD_SHARE, NEVER_USUAL_SHARE
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.subjects import BROKEN_SHARE
+from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
+from cfa.statistics.spans import Stretch
+from cfa.uptime.ledger.counting import good_and_bad, is_counted
+from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.renames import Renames
+from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.traffic import TrafficSource
+
+_SOURCES: dict[Vantage, TrafficSource] = {Vantage.SERVER: "servers", Vantage.CUSTOMER: "clients"}
+_ByPart = dict[str, tuple[int, int]]
+"""Each part's requests, and those of them that failed."""
+
+
+class PastCounts:
+    """The half hours of some services, by source."""
+
+    def __init__(self, services: Collection[str], renames: Renames) -> None:
+        self._renames = renames
+        self._sources: dict[str, dict[TrafficSource, _HalfHours]] = {name: defaultdict(_HalfHours) for name in services}
+
+    def needs(self, totals: Totals) -> bool:
+        """Return whether totals have requests of a part that lacks some of its half hours."""
+        by_source = self._by_source(totals)
+        return any(self._sources[service][source].lacks_any(parts) for (service, source), parts in by_source.items())
+
+    def add(self, start: int, totals: Totals) -> None:
+        """Add the totals of the half hour from ``start``."""
+        for (service, source), by_part in self._by_source(totals).items():
+            self._sources[service][source].add(start, by_part)
+
+    def usual_shares(self, service: str, outages: Sequence[RecordedOutage]) -> dict[TrafficSource, UsualShares]:
+        """Return a service's usual shares, without the half hours of those of its ``outages`` that are over."""
+        ended = [outage for outage in outages if not outage.is_ongoing and not outage.is_blip]
+        return {
+            source: half_hours.usual_shares([outage for outage in ended if outage.source in (source, "checks")])
+            for source, half_hours in self._sources[service].items()
+        }
+
+    def _by_source(self, totals: Totals) -> dict[tuple[str, TrafficSource], _ByPart]:
+        good, bad = (np.bincount(totals.key, counts, len(totals.keys)).tolist() for counts in good_and_bad(totals))
+        attempts: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
+        calls: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
+        for key, own_good, own_bad in zip(totals.keys, good, bad, strict=True):
+            service = self._renames.name(service_of(key.table or "") or "")
+            if service in self._sources and key.vantage in _SOURCES and is_counted(key) and own_good + own_bad:
+                by_part = (calls if key.level is Level.CALL else attempts)[service, _SOURCES[key.vantage]]
+                part = part_of(key.table or "")
+                requests, failed = by_part.get(part, (0, 0))
+                by_part[part] = (requests + own_good + own_bad, failed + own_bad)
+        # Where clients count their single attempts, their whole calls only repeat those.
+        return {source: calls[source] | attempts[source] for source in calls.keys() | attempts.keys()}
+
+
+class _HalfHours:
+    """The half hours in which one source has counted requests."""
+
+    def __init__(self) -> None:
+        self._columns: dict[str, int] = {}
+        self._half_hour_counts: dict[str, int] = defaultdict(int)
+        self._rows: dict[int, tuple[Array, Array]] = {}
+        """By the start of the half hour, the columns that had requests, and their two counts."""
+
+    def lacks_any(self, parts: Iterable[str]) -> bool:
+        return any(self._half_hour_counts[part] < KEPT_HALF_HOURS for part in parts)
+
+    def add(self, start: int, by_part: _ByPart) -> None:
+        for part in by_part:
+            self._columns.setdefault(part, len(self._columns))
+            self._half_hour_counts[part] += 1
+        columns = np.array([self._columns[part] for part in by_part], np.int32)
+        self._rows[start] = (columns, np.array(list(by_part.values()), np.float32).T)
+
+    def usual_shares(self, outages: Sequence[RecordedOutage]) -> UsualShares:
+        starts = sorted(self._rows)
+        sums = self._sums(starts)
+        shares = sums.share
+        is_ordinary = (sums.requests > 0) & ~_in_outages(np.array(starts), self._columns, outages)
+        # A route that has never worked had an outage whenever somebody asked for it, and "recovered" when they left.
+        is_learnt = np.where(_has_always_failed(sums), sums.requests > 0, is_ordinary)
+
+        usual = UsualShares()
+        for part, column in self._columns.items():
+            usual.learn(part, shares[is_learnt[:, column], column].tolist())
+        is_broken = np.array([usual.of(part) >= BROKEN_SHARE for part in self._columns], bool)
+        whole = Sums(sums.requests.sum(axis=1), sums.failed.sum(axis=1, where=is_ordinary & ~is_broken))
+        usual.learn(WHOLE, whole.share[is_ordinary.any(axis=1)].tolist())
+        return usual
+
+    def _sums(self, starts: Sequence[int]) -> Sums:
+        requests, failed = np.zeros((2, len(starts), len(self._columns)), np.float32)
+        for row, start in enumerate(starts):
+            columns, counts = self._rows[start]
+            requests[row, columns], failed[row, columns] = counts
+        return Sums(requests, failed)
+
+
+def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[RecordedOutage]) -> Array:
+    def touched_by(stretches: Sequence[Stretch]) -> Array:
+        if not stretches:
+            return np.zeros(len(starts), bool)
+        return (starts < stretches[-1].end) & (stretches[0].start < starts + HALF_HOUR_SECONDS)
+
+    is_in_outage = np.zeros((len(starts), len(columns)), bool)
+    for outage in outages:
+        if not outage.is_limited_to_parts:
+            is_in_outage[touched_by(outage.stretches)] = True
+        for part in outage.parts.keys() & columns.keys():
+            is_in_outage[touched_by(outage.parts[part]), columns[part]] = True
+    return is_in_outage
+
+
+def _has_always_failed(sums: Sums) -> Array:
+    """Return the columns of the parts that have never worked. One that was seen only in a general outage may work."""
+    is_dead = sums.share >= DEAD_SHARE
+    of_others = Sums(sums.requests.sum(axis=1, where=~is_dead), sums.failed.sum(axis=1, where=~is_dead))
+    did_others_work = (of_others.requests > 0) & (of_others.share < NEVER_USUAL_SHARE)
+    has_always_failed: Array = (is_dead | (sums.requests == 0)).all(axis=0) & is_dead[did_others_work].any(axis=0)
+    return has_always_failed

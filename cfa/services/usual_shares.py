@@ -1,0 +1,74 @@
+"""Read each service's usual shares of failed requests from the ledger, once in the life of the engine's state (shell).
+
+Without them, a route that has always failed would page after an upgrade. Evaluation does not wait for the read.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Sequence
+
+from cfa.detectors.traffic.past_shares import PastCounts
+from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS
+from cfa.engine.engine import Engine
+from cfa.feeds.port import FeedUnavailable
+from cfa.services.ledgers import LedgerSource
+from cfa.services.reading import split
+from fivenines_core.wire.totals import Totals
+
+logger = logging.getLogger("cfa.engine")
+
+LOOK_BACK_SECONDS = 7 * 86_400
+BLOCK_SECONDS = 6 * 3_600
+"""One read of so long a time shows whether its half hours are needed."""
+HAND_OVER_SECONDS = 10.0
+"""Counts can page after 30 s. So if the ledger is slow, the detector gets what has been read at this pace."""
+RETRY_SECONDS = 2.0
+POLL_SECONDS = 0.1
+
+
+class UsualShareReader:
+    """A background task for some ``services``. If a restart interrupts it, it begins again."""
+
+    def __init__(self, engine: Engine, ledger: LedgerSource, services: Sequence[str]) -> None:
+        self._engine = engine
+        self._ledger = ledger
+        self._services = services
+
+    async def run(self) -> None:
+        """Read the half hours from the newest backwards, and return once a snapshot holds the result."""
+        counts = PastCounts(self._services, self._engine.config.inventory.renames)
+        end = int(self._engine.real_time()) // HALF_HOUR_SECONDS * HALF_HOUR_SECONDS
+        handed_over_at = time.monotonic()
+        for since, until in reversed(split(end - LOOK_BACK_SECONDS, end, BLOCK_SECONDS)):
+            if not await asyncio.to_thread(counts.needs, await self._read(since, until)):
+                continue
+            for start in reversed(range(since, until, HALF_HOUR_SECONDS)):
+                await asyncio.to_thread(counts.add, start, await self._read(start, start + HALF_HOUR_SECONDS))
+            if time.monotonic() - handed_over_at >= HAND_OVER_SECONDS:
+                await self._hand_over(counts, is_complete=False)
+                handed_over_at = time.monotonic()
+        await self._hand_over(counts, is_complete=True)
+
+    async def _read(self, start: int, end: int) -> Totals:
+        has_failed = False
+        while True:
+            try:
+                return await self._ledger.totals("tables", start, end, "summed")
+            except FeedUnavailable as error:
+                if not has_failed:
+                    logger.info("cannot read the usual shares of failed requests yet: %s", error)
+                has_failed = True
+                await asyncio.sleep(RETRY_SECONDS)
+
+    async def _hand_over(self, counts: PastCounts, *, is_complete: bool) -> None:
+        # A replay must come to the same results as the run before, which did not have these shares.
+        while self._engine.is_replaying:
+            await asyncio.sleep(POLL_SECONDS)
+        evaluator = self._engine.evaluator
+        for service in self._services:
+            names = evaluator.config.inventory.renames.all_names(service)
+            outages = [outage for name in names for outage in evaluator.recorder.outages.get(name, {}).values()]
+            shares = await asyncio.to_thread(counts.usual_shares, service, outages)
+            evaluator.require_traffic().adopt_usual_shares(service, shares, is_complete=is_complete)
+        await self._engine.wait_for_snapshot()

@@ -1,0 +1,27 @@
+"""Write a ledger in which requests were counted before the test began."""
+
+import contextlib
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from collector.ledger import columns
+from collector.ledger.ledger import Ledger
+from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.counts import count_vector_of
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
+
+
+def write_past_requests(folder: Path, starts: Iterable[int], counts: Mapping[str, tuple[int, int]]) -> None:
+    """Seal intervals in which servers and clients had these good and failed requests of parts such as ``api/acme``."""
+    with contextlib.closing(Ledger(folder)) as ledger, ledger.transaction() as database:
+        registry = SeriesRegistry(database)
+        rows = {}
+        for table, (good, bad) in counts.items():
+            for vantage in (Vantage.SERVER, Vantage.CUSTOMER):
+                series = Series(vantage=vantage, host="past", zone="az1", operation=OperationClass.CHECK, table=table)
+                reading = Reading(series=series, at=0, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad})
+                rows[registry.intern(series), 0] = count_vector_of(reading)
+        body = columns.pack(rows)
+        for start in starts:
+            database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (start, start + 900, body, body))
