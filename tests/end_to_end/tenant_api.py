@@ -19,7 +19,13 @@ from tests.ports import free_port
 
 TENANTS = {"acme": 50, "birch": 30, "cedar": 14, "dogwood": 5, "elm": 1}
 """The requests that each sends in a second."""
-REQUESTS_PER_SECOND = sum(TENANTS.values())
+BROKEN_ROUTE = "legacy"
+"""It has always failed, and is counted as a part beside the tenants."""
+PARTS = TENANTS | {BROKEN_ROUTE: 1}
+USUAL_SHARES = dict.fromkeys(TENANTS, 0.002) | {BROKEN_ROUTE: 1.0}
+"""The share of each part's requests that fail without any fault."""
+REQUESTS_PER_SECOND = sum(PARTS.values())
+USUAL_SHARE = sum(rate * USUAL_SHARES[part] for part, rate in PARTS.items()) / REQUESTS_PER_SECOND
 BURSTS_PER_SECOND = 5
 HEALTH = "health"
 ZONES = ("az1", "az2", "az3")
@@ -93,8 +99,8 @@ class Replica:
     async def _respond(self, name: str) -> tuple[int, str]:
         if name == "metrics":
             return 200, self._metrics()
-        status = 500 if self._random.random() < self.failing.get(name, 0.0) else 200
-        if name in TENANTS:
+        status = 500 if self._random.random() < self.failing.get(name, USUAL_SHARES.get(name, 0.0)) else 200
+        if name in PARTS:
             if seconds := self.delay_seconds:
                 await asyncio.sleep(seconds)
             self._counts[name, status] += 1
@@ -111,10 +117,10 @@ class Replica:
 
 
 class Callers:
-    """The load generator. ``failed_at`` is its log: the monotonic time of each failed request."""
+    """The load generator. ``failed`` is its log: the number of failed requests of each part."""
 
     def __init__(self, port: int) -> None:
-        self.failed_at: list[float] = []
+        self.failed = Counter[str]()
         self._port = port
         self._started_at = time.time()
         self._counts = Counter[tuple[str, int]]()
@@ -122,7 +128,7 @@ class Callers:
 
     async def run(self) -> None:
         """Send requests at a fixed rate, however long the responses take, until cancelled."""
-        tenants = list(Counter(TENANTS).elements())
+        tenants = list(Counter(PARTS).elements())
         shuffle = random.Random(1).shuffle
         due_at = time.monotonic()
         try:
@@ -149,7 +155,7 @@ class Callers:
         status = int(head.split()[1])
         self._counts[tenant, status] += 1
         if status != 200:
-            self.failed_at.append(time.monotonic())
+            self.failed[tenant] += 1
 
     async def metrics(self, _: web.BaseRequest) -> web.Response:
         """Serve the callers' own counter."""

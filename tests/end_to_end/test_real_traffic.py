@@ -2,6 +2,8 @@
 
 One fivenines watches several copies of an API (`tenant_api.py`) through checks, servers and clients, and each copy gets
 one fault. The truth is the callers' own log: failed requests, divided by the requests of a second.
+
+Every copy also has 0.2 % of errors, and a route that has always failed, as an earlier hour in the ledger shows.
 """
 
 import asyncio
@@ -10,7 +12,7 @@ import json
 import re
 import signal
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -19,8 +21,19 @@ import aiohttp
 import pytest
 
 from fivenines import analysis
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from tests.collector.past_requests import write_past_requests
 from tests.end_to_end.conftest import start
-from tests.end_to_end.tenant_api import HEALTH, REQUESTS_PER_SECOND, TENANTS, TenantApi
+from tests.end_to_end.tenant_api import (
+    BROKEN_ROUTE,
+    HEALTH,
+    PARTS,
+    REQUESTS_PER_SECOND,
+    TENANTS,
+    USUAL_SHARE,
+    USUAL_SHARES,
+    TenantApi,
+)
 from tests.ports import free_port
 from tests.site import Site, site
 
@@ -35,6 +48,10 @@ def title_of(body: Body) -> str:
     return body["commonAnnotations"]["title"]
 
 
+def is_about_standing_errors(body: Body) -> bool:
+    return any(each["traffic"] and each["traffic"]["is_standing"] for each in body["incident"]["affected"])
+
+
 @dataclass(frozen=True)
 class Fault:
     """A fault, with its times in seconds from the start of the trial, and what its message must say."""
@@ -46,6 +63,7 @@ class Fault:
     cause: Callable[[TenantApi], Awaitable[None]]
     severities: tuple[str, ...] = ("page",)
     sources: tuple[str, ...] = ("clients", "servers")
+    status: int = 500
     tenant: str | None = None
     zone: str | None = None
     version: str | None = None
@@ -58,7 +76,16 @@ class Fault:
 ONE_TENANT = Fault("smallest tenant 100 %", "billing", 111, 100, lambda api: api.fail(1.0, "elm"), tenant="elm")
 # Failures begin well over ten seconds apart, or they would share a page.
 COUNTED = [
-    Fault("balancer drops 20 %", "gateway", 30, 120, TenantApi.drop_a_fifth, sources=("clients",), observed_until=210),
+    Fault(
+        "balancer drops 20 %",
+        "gateway",
+        30,
+        120,
+        TenantApi.drop_a_fifth,
+        sources=("clients",),
+        status=503,
+        observed_until=210,
+    ),
     Fault(
         "2 % for everybody",
         "search",
@@ -88,6 +115,8 @@ class Outcome:
     true_seconds: float
     charged_seconds: float
     tenants_seconds: dict[str, float]
+    tenants_true_seconds: dict[str, float]
+    tenants_earlier_seconds: dict[str, float]
     messages: list[tuple[float, Body]] = field(repr=False)
 
     @property
@@ -128,27 +157,36 @@ class Trial:
     async def _observe(self, fault: Fault) -> Outcome:
         api = self.apis[fault.service]
         await asyncio.sleep(self.began_at + fault.begins_at - time.monotonic())
+        tenants_before = await self._downtime_of_tenants(fault.service)
+        observed_from = time.monotonic()
         charged_before = await self._downtime(fault.service)
-        failures_before = len(api.callers.failed_at)
+        failures_before = api.callers.failed.copy()
         posts_before = len(self.hook.posts)
         await fault.cause(api)
         failing_since = time.monotonic()
         await asyncio.sleep(fault.seconds)
         await api.mend()
         await asyncio.sleep(self.began_at + fault.observed_until - time.monotonic())
+        failed = api.callers.failed - failures_before
+        charged = await self._downtime(fault.service) - charged_before
+        # The usual errors are taken off both sides, so that they do not widen the tolerances.
+        usual_seconds = USUAL_SHARE * (time.monotonic() - observed_from)
+        tenants_after = await self._downtime_of_tenants(fault.service)
         return Outcome(
-            true_seconds=(len(api.callers.failed_at) - failures_before) / REQUESTS_PER_SECOND,
-            charged_seconds=await self._downtime(fault.service) - charged_before,
+            true_seconds=failed.total() / REQUESTS_PER_SECOND - usual_seconds,
+            charged_seconds=charged - usual_seconds,
             messages=[
                 (at - failing_since, body)
                 for at, body in self.hook.posts[posts_before:]
-                if fault.service in title_of(body)
+                if fault.service in title_of(body) and not is_about_standing_errors(body)
             ],
-            tenants_seconds=await self._downtime_of_tenants(fault.service),
+            tenants_seconds={name: tenants_after[name] - tenants_before[name] for name in TENANTS},
+            tenants_true_seconds={name: failed[name] / rate for name, rate in TENANTS.items()},
+            tenants_earlier_seconds=tenants_before,
         )
 
     async def _downtime_of_tenants(self, service: str) -> dict[str, float]:
-        """Return each tenant's downtime since the trial began, once the engine has computed it afresh."""
+        """Return each tenant's downtime, once the engine has computed it afresh."""
         asked_at = time.time()
         async with asyncio.timeout(60):
             while True:
@@ -172,6 +210,17 @@ class Trial:
                 await asyncio.sleep(0.5)
 
 
+def write_history(folder: Path, services: Collection[str]) -> None:
+    """Give the ledger an earlier hour with the usual errors."""
+    counts = {}
+    for part, rate in PARTS.items():
+        requests = rate * INTERVAL_SECONDS
+        bad = round(requests * USUAL_SHARES[part])
+        counts |= {f"{service}/{part}": (requests - bad, bad) for service in services}
+    hour = (int(time.time()) // 3600 - 2) * 3600
+    write_past_requests(folder / ".fivenines/collector", range(hour, hour + 3600, INTERVAL_SECONDS), counts)
+
+
 async def run_trial(folder: Path, hook: Site) -> dict[Fault, Outcome]:
     apis = {service: TenantApi(folder / service) for service in sorted({fault.service for fault in FAULTS})}
     async with contextlib.AsyncExitStack() as cleanup:
@@ -182,6 +231,7 @@ async def run_trial(folder: Path, hook: Site) -> dict[Fault, Outcome]:
             **{component: {"port": free_port()} for component in ("collector", "cfa", "console")},
         }
         (folder / "fivenines.yaml").write_text(json.dumps(config), encoding="utf-8")
+        write_history(folder, apis)
         fivenines = await asyncio.to_thread(start, folder)
         cleanup.push_async_callback(asyncio.to_thread, fivenines.stop, signal.SIGTERM)
         return await Trial(apis, hook, config["cfa"]["port"]).run()
@@ -232,15 +282,19 @@ def test_the_downtime_is_within_a_fifth_or_two_seconds(outcomes, fault):
 
 
 def test_the_smallest_tenants_fault_is_charged_to_it_and_to_no_other(outcomes):
-    expected = dict.fromkeys(TENANTS, 0) | {"elm": pytest.approx(ONE_TENANT.seconds, rel=0.2)}
+    true_seconds = outcomes[ONE_TENANT].tenants_true_seconds
+    expected = {name: pytest.approx(seconds, abs=0.5) for name, seconds in true_seconds.items()}
+    expected["elm"] = pytest.approx(ONE_TENANT.seconds, rel=0.2)
     assert outcomes[ONE_TENANT].tenants_seconds == expected
 
 
 def test_only_the_smallest_tenant_misses_the_weeks_objective(outcomes, folder):
     week = analysis.from_files(folder / ".fivenines").parts(start=time.time() - 7 * 86_400)
     missed = week[(week.service == ONE_TENANT.service) & (week.uptime_verdict == "missed")]
-    assert list(missed.part) == ["elm"]
-    assert missed.downtime_seconds.item() == pytest.approx(outcomes[ONE_TENANT].tenants_seconds["elm"], abs=1)
+    assert sorted(missed.part) == ["elm", BROKEN_ROUTE]
+    outcome = outcomes[ONE_TENANT]
+    charged = outcome.tenants_earlier_seconds["elm"] + outcome.tenants_seconds["elm"]
+    assert missed[missed.part == "elm"].downtime_seconds.item() == pytest.approx(charged, abs=1)
 
 
 def test_an_outage_that_all_sources_see_is_charged_once_to_each_tenant(outcomes):
@@ -266,6 +320,14 @@ def test_the_message_names_the_sources_and_the_part(outcomes, fault):
     assert (traffic["only_part"], traffic["zone"], traffic["version"]) == (fault.tenant, fault.zone, fault.version)
     for word in filter(None, (*fault.sources, fault.tenant, fault.zone, fault.version)):
         assert word in body["commonAnnotations"]["description"]
+    assert f"mostly HTTP {fault.status}" in body["commonAnnotations"]["description"]
+    assert BROKEN_ROUTE not in body["commonAnnotations"]["description"]
+
+
+def test_a_dead_tenants_page_has_its_name_and_its_cost(outcomes):
+    _, body = outcomes[ONE_TENANT].announcements[0]
+    assert title_of(body) == "billing: tenant elm is down"
+    assert re.search(r"elm \d+ s of its 4 min 19 s; the service", body["commonAnnotations"]["description"])
 
 
 @pytest.mark.parametrize("fault", ANNOUNCED, ids=str)
@@ -284,4 +346,13 @@ def test_a_restart_behind_the_balancer_sends_nothing(outcomes):
 
 def test_every_message_is_about_one_fault(outcomes, hook):
     about_faults = [body["notice"] for outcome in outcomes.values() for _, body in outcome.messages]
-    assert sorted(about_faults) == sorted(body["notice"] for _, body in hook.posts)
+    assert sorted(about_faults) == sorted(
+        body["notice"] for _, body in hook.posts if not is_about_standing_errors(body)
+    )
+
+
+@pytest.mark.usefixtures("outcomes")
+def test_the_usual_errors_are_at_most_one_ticket_for_each_service(hook):
+    tickets = [body["incident"] for _, body in hook.posts if is_about_standing_errors(body)]
+    assert {(ticket["severity"], ticket["state"]) for ticket in tickets} == {("ticket", "open")}
+    assert len(tickets) == len({ticket["scope"]["service"] for ticket in tickets})
