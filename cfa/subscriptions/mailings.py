@@ -45,7 +45,7 @@ class PageMailings(msgspec.Struct, kw_only=True):
     @property
     def awaits_recovery(self) -> bool:
         """True if the end of an incident is owed."""
-        return any(news.heading in ("Update", "Resolved") for news in self.open_topics.values())
+        return any(news.heading in ("Update", "Resolved", "Closed") for news in self.open_topics.values())
 
     def compare(self, topics: Mapping[str, Topic], now: float) -> None:
         """Bring the queue into line with the topics that the page shows."""

@@ -22,6 +22,7 @@ MAX_NAMES = 4
 Heading = Literal[
     "Update",
     "Resolved",
+    "Closed",
     "Notice",
     "Notice ended",
     "Planned maintenance",
@@ -84,9 +85,10 @@ def topics_of(content: PageContent, series: Mapping[str, Series]) -> dict[str, T
     summary = content.summary
     topics = dict.fromkeys(content.open_alerts, Topic())  # a page lists only its newest incidents
     for incident in summary.incidents:
-        has_alert_ended = incident.state == "resolved" and incident.id not in content.open_alerts
+        has_alert_ended = incident.state != "ongoing" and incident.id not in content.open_alerts
         # An operator may resolve an incident by hand while this customer still has the outage.
-        is_over = has_alert_ended and not _remaining_problems(summary, incident.services)
+        is_too_early = incident.state == "resolved" and bool(_remaining_problems(summary, incident.services))
+        is_over = has_alert_ended and not is_too_early
         topics[incident.id] = _incident(summary, incident, is_over=is_over)
     for notice in summary.notices:
         topics[notice.id] = _notice(summary, notice)
@@ -109,7 +111,7 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
     for update in reversed(incident.updates):
         facts = [("Posted", _time(summary, update.at))]
         if is_over:
-            facts.append(("Incident", "Resolved"))
+            facts.append(("Incident", incident.state.capitalize()))
         post_id = hashlib.sha256(f"{incident.id} {update.at} {update.text}".encode()).hexdigest()
         news = News("Update", services, update.text, tuple(facts))
         posts.append(Post(post_id, update.at.timestamp(), news, awaits_ending=not is_over))
@@ -117,6 +119,10 @@ def _incident(summary: public.Summary, incident: public.Incident, *, is_over: bo
         return Topic(posts)
 
     facts = [("Began", _time(summary, incident.started_at))]
+    if incident.state == "closed":
+        facts += _remaining_problems(summary, incident.services)
+        text = "This incident has been closed, but a recovery was not confirmed."
+        return Topic(posts, News("Closed", services, text, tuple(facts)))
     if ends := [outage.ended_at for outage in incident.outages if outage.ended_at]:
         facts.append(("Ended", _time(summary, max(ends))))
     return Topic(posts, News("Resolved", services, "This incident has been resolved.", tuple(facts)))

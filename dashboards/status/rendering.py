@@ -36,7 +36,7 @@ def templates() -> "jinja2.Environment":
 def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: bool, has_subscriptions: bool) -> bytes:
     """Render a page. ``folder`` is the relative address of its own path, with which all links start."""
     summary = snapshot.summary
-    past = [incident for incident in summary.incidents if incident.state == "resolved"]
+    past = [incident for incident in summary.incidents if incident.state != "ongoing"]
     html = (
         templates()
         .get_template("page.html")

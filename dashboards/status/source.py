@@ -140,7 +140,7 @@ def _outdated(snapshot: Snapshot) -> Snapshot:
     """Return a snapshot that keeps its history, but says nothing about the present."""
     if not snapshot.is_current:
         return snapshot
-    services = tuple(replace(service, state="no_data") for service in snapshot.summary.services)
+    services = tuple(replace(service, state="no_data", limited_to=None) for service in snapshot.summary.services)
     return Snapshot(replace(snapshot.summary, state="no_data", services=services), is_current=False)
 
 

@@ -19,6 +19,9 @@ STATES: Mapping[str, str] = {
     "notice": "See notice",
     "ongoing": "Ongoing",
     "resolved": "Resolved",
+    "closed": "Closed",
+    "some_customers": "Some customers are affected",
+    "some_requests": "Some requests fail",
     "scheduled": "Scheduled",
     "in_progress": "In progress",
     "completed": "Completed",
@@ -62,6 +65,14 @@ def period(service: Service) -> str:
 def shown_state(state: str, *, has_notice: bool) -> str:
     """Return the state to show. Checks miss some outages, so a notice overrules their all-clear."""
     return "notice" if has_notice and state == "operational" else state
+
+
+def headline(summary: Summary, state: str) -> str:
+    """Return the banner's text for the shown ``state``. It says so if the degraded services fail only for some."""
+    limits = {service.limited_to for service in summary.services if service.state == "degraded"}
+    if state == "degraded" and len(limits) == 1 and (limited_to := limits.pop()):
+        return STATES[limited_to]
+    return HEADLINES[state]
 
 
 def headline_ratio(service: Service) -> float | None:
@@ -150,7 +161,7 @@ class Wording:
         """Return a line for each outage, after the sum of several. Services share a line if their times read the same."""
         totals: dict[str, list[str]] = {}
         by_text: dict[str, list[str]] = {}
-        for service in incident.services if incident.state == "resolved" else ():
+        for service in incident.services if incident.state != "ongoing" else ():
             own = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
             if len(own) > 1 and None not in own:
                 totals.setdefault(f"{_downtime(sum(filter(None, own)))} in all", []).append(service)
@@ -164,6 +175,8 @@ class Wording:
         ]
         if len(by_text) > MAX_OUTAGE_LINES:
             lines[len(totals) + MAX_OUTAGE_LINES - 1 :] = [f"And {len(by_text) - MAX_OUTAGE_LINES + 1} earlier outages"]
+        if incident.state == "closed" and incident.outages:
+            lines.append("A recovery was not confirmed")
         return lines
 
     def _outage_text(self, outage: Outage) -> str:

@@ -36,6 +36,8 @@ Finding = Literal[
 
 LEARNED_LATE = "learned_late"
 """The reason for closing an outage that was over before its results arrived."""
+UNCONFIRMED_ENDS = ("no_recent_results", "standing_errors")
+"""The reasons for an end that nothing may call resolved: the requests have stopped, or they still fail."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

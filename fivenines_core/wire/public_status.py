@@ -11,6 +11,9 @@ import msgspec
 
 State = Literal["disrupted", "degraded", "no_data", "maintenance", "operational"]
 STATES_WORST_FIRST: tuple[State, ...] = ("disrupted", "degraded", "no_data", "maintenance", "operational")
+IncidentState = Literal["ongoing", "resolved", "closed"]
+"""``closed`` is an end without a sign of recovery."""
+LimitedTo = Literal["some_customers", "some_requests"]
 MaintenanceState = Literal["scheduled", "in_progress", "completed", "cancelled"]
 
 
@@ -29,11 +32,13 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
     ``availability`` is the share of probes or requests that succeeded; people see it only without ``has_uptime``.
     ``planned_downtime_seconds`` was excluded from the downtime. ``has_notice`` is true while a notice names it.
+    ``limited_to`` is set while it is degraded because only some of its tenants or routes fail.
     """
 
     name: str
     title: str
     state: State = "no_data"
+    limited_to: LimitedTo | None = None
     has_notice: bool = False
     has_uptime: bool = False
     uptime: float | None = None
@@ -71,7 +76,7 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     """An incident with outages, updates or both; each list is sorted newest first."""
 
     id: str
-    state: Literal["ongoing", "resolved"]
+    state: IncidentState
     services: tuple[str, ...]
     started_at: datetime
     updated_at: datetime

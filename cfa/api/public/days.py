@@ -72,7 +72,8 @@ def service_days(
     Without a ``timeline``, as for the store, a day is judged by its counts.
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
-    disrupted = calendar.touched_by(span[:2] for impact in impacts if impact.is_outage for span in impact.unplanned)
+    general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]
+    disrupted = calendar.touched_by(span[:2] for impact in general for span in impact.unplanned)
     degraded = calendar.touched_by(span[:2] for impact in impacts for span in impact.unplanned)
     maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 

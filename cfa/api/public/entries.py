@@ -35,7 +35,6 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
     if not failures and not updates:
         return None
     shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
-    is_open = any(impact.is_open for impact in shown)
     changes = update_times(incident, page)
     changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
     # The times of the incident itself may be those of another tenant's outage.
@@ -53,13 +52,19 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
         started_at = updates[0].at
     return public.Incident(
         id=_public_id(region, incident.id),
-        state="ongoing" if is_open else "resolved",
+        state=_state(shown),
         services=tuple(impact.service for impact in shown),
         started_at=moment(started_at),
         updated_at=moment(max(changes)),
         outages=tuple(_outage(*pair) for pair in failures),
         updates=tuple(public.Update(at=moment(entry.at), text=entry.note or "") for entry in reversed(updates)),
     )
+
+
+def _state(impacts: Sequence[Impact]) -> public.IncidentState:
+    if any(impact.is_open for impact in impacts):
+        return "ongoing"
+    return "closed" if any(impact.is_unconfirmed for impact in impacts) else "resolved"
 
 
 def _outage(failure: Failure, service: str) -> public.Outage:

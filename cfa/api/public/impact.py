@@ -13,6 +13,8 @@ from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
 from cfa.statistics.spans import Span, clip, insert, subtract, union
 from cfa.uptime.timeline import Timeline
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.incident import UNCONFIRMED_ENDS
 
 MAX_GAP_SECONDS = 9.0
 """Failures this close together are listed as one outage."""
@@ -33,11 +35,16 @@ class Impact:
     ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
     failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
     ``is_planned`` is true if it fails now within maintenance, and ``is_of_traffic`` if real requests show it.
+    ``has_open_alert`` is true until its recovery has lasted, and ``is_unconfirmed`` if it ended without one.
+    ``is_limited_to_parts`` is true if a service has at no time failed as a whole.
     """
 
     service: str
     is_outage: bool
     is_open: bool
+    has_open_alert: bool
+    is_unconfirmed: bool
+    is_limited_to_parts: bool = False
     is_planned: bool = False
     is_of_traffic: bool = False
     unplanned: Sequence[Failure] = ()
@@ -52,6 +59,30 @@ def affects_customers(incident: Incident) -> bool:
     """Return whether requests failed or were slow. Blips, certificates and a minority of locations do not count."""
     is_real = incident.severity != "watch" and not incident.is_retracted and not is_note(incident)
     return is_real and bool(incident.operations or incident.evidence.failures)
+
+
+def has_open_alert(incident: Incident, service: str) -> bool:
+    """Return whether a service's alert in an incident has yet to end."""
+    affected = incident.affected_service(service)
+    return incident.state == "open" and (affected is None or affected.state != "recovered")
+
+
+def ended_unconfirmed(incident: Incident, service: str) -> bool:
+    """Return whether a service's alert has ended although nothing shows a recovery."""
+    affected = incident.affected_service(service)
+    own_reason = affected.end_reason if affected else None
+    return (own_reason or incident.closed_reason) in UNCONFIRMED_ENDS
+
+
+def impact_without_outage(incident: Incident, name: str, *, is_open: bool) -> Impact:
+    """Return the entry of a service or part that can only have been told about an incident."""
+    return Impact(
+        service=name,
+        is_outage=False,
+        is_open=is_open,
+        has_open_alert=has_open_alert(incident, owner_of(name)),
+        is_unconfirmed=ended_unconfirmed(incident, owner_of(name)),
+    )
 
 
 def impact_of(
@@ -75,7 +106,7 @@ def impact_of(
     outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
     if not (outages and affects_customers(incident)) or incident.folded_into:
-        return Impact(service=service, is_outage=False, is_open=is_open)
+        return impact_without_outage(incident, service, is_open=is_open)
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
@@ -87,6 +118,8 @@ def impact_of(
         service=service,
         is_outage=is_outage,
         is_open=is_open,
+        has_open_alert=has_open_alert(incident, service),
+        is_unconfirmed=ended_unconfirmed(incident, service),
         is_planned=is_planned,
         is_of_traffic=bool(affected and affected.traffic),
         unplanned=unplanned,

@@ -9,16 +9,28 @@ from collections.abc import Collection, Sequence
 from math import ceil, inf
 
 from cfa.api.public.days import service_days
-from cfa.api.public.impact import MAX_GAP_SECONDS, Failure, Impact, affects_customers, outage_seconds, planned_spans
+from cfa.api.public.impact import (
+    MAX_GAP_SECONDS,
+    Failure,
+    Impact,
+    affects_customers,
+    ended_unconfirmed,
+    has_open_alert,
+    outage_seconds,
+    planned_spans,
+)
 from cfa.api.public.service_line import PUBLIC_STATES, Line, first_day_if_recent
 from cfa.api.public.situation import Situation
 from cfa.api.public.windows import PageWindows
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
-from cfa.parts.state import part_state
+from cfa.parts.state import has_own_failure, is_counted, part_state
 from cfa.statistics.spans import Span, insert, subtract, union
+from cfa.uptime.book import DOWN_SHARE
 from cfa.uptime.timeline import DowntimeRow, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.page_after import page_after
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire import public_status as public
 
@@ -34,7 +46,10 @@ class PartLineBuilder:
         part = part_of(name)
         book = situation.parts_of(self._service)
         facts = situation.board.facts_of(situation.numbers[self._service])
-        self._measured = part_state(situation.evaluator, facts, part, has_requests=book.has_requests(part))
+        self._has_requests = book.has_requests(part) or is_counted(situation.evaluator, self._service, part)
+        self._measured = part_state(situation.evaluator, facts, part, has_requests=self._has_requests)
+        page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
+        self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
         self._timeline = book.timeline(part)
         self._outages = [row for row in self._timeline.rows(*book.period) if row.kind == "outage"]
 
@@ -46,7 +61,7 @@ class PartLineBuilder:
         impacts = self._impacts()
         # Without the ledger's counts, the figures would lack the scattered failures.
         has_counts = situation.part_counts is not None and situation.part_counts.includes(self._name)
-        timeline = self._timeline if has_counts else None
+        timeline = self._timeline if has_counts and self._has_requests else None
         end = ceil(situation.at)
         figures = timeline.uptime(end - BUDGET_SECONDS, end, objective) if timeline else Uptime()
         maintained = [(window.start, min(window.end, situation.at)) for window in self._windows.started[self._name]]
@@ -92,7 +107,7 @@ class PartLineBuilder:
         for outage in outages:
             for stretch in self._timeline.outage_stretches(outage.began_at, outage.ended_at):
                 insert(failed, stretch.start, stretch.end, MAX_GAP_SECONDS)
-        is_open = incident.state == "open" and self._goes_on(outages[-1])
+        is_open = self._goes_on(incident, outages[-1])
         if is_open:
             insert(failed, outages[-1].ended_at, inf, MAX_GAP_SECONDS)
         unplanned = [
@@ -100,20 +115,50 @@ class PartLineBuilder:
             for since, until in subtract(failed, self._planned_times(incident, outages[0].began_at))
         ]
         affected = incident.affected_service(self._service)
+        has_paged = incident.severity == "page" and (affected is None or affected.was_due)
         return Impact(
             service=self._name,
-            is_outage=incident.severity == "page" and (affected is None or affected.was_due),
+            is_outage=has_paged or _was_down(outages, self._page_after_seconds),
             is_open=is_open,
+            has_open_alert=self._has_open_alert(incident),
+            is_unconfirmed=self._is_unconfirmed(incident, outages[-1]),
             is_planned=is_open and all(failure.end < inf for failure in unplanned),
             unplanned=unplanned,
         )
 
-    def _goes_on(self, outage: DowntimeRow) -> bool:
+    def _goes_on(self, incident: Incident, outage: DowntimeRow) -> bool:
         if self._measured == "ok":
             return False
+        if outage.is_ongoing:  # a silenced tenant's outage outlasts the incident of the others
+            return True
         # A tenant with few requests still fails when its last failed one is minutes old.
-        is_latest = outage.ended_at == max(each.ended_at for each in self._outages)
-        return outage.is_ongoing or (is_latest and self._measured == "failing")
+        return incident.state == "open" and self._is_latest(outage) and self._measured == "failing"
+
+    def _is_latest(self, outage: DowntimeRow) -> bool:
+        return outage.ended_at == max(each.ended_at for each in self._outages)
+
+    def _has_open_alert(self, incident: Incident) -> bool:
+        """Return whether the service's alert is still open for this part, and not just for others."""
+        if not has_open_alert(incident, self._service):
+            return False
+        affected = incident.affected_service(self._service)
+        traffic = affected.only_traffic if affected else None
+        if traffic is None or not traffic.is_limited_to_parts or self._measured != "ok":
+            return True
+        evaluator = self._situation.evaluator
+        return self._was_last_to_fail(incident) or has_own_failure(evaluator, self._service, part_of(self._name))
+
+    def _is_unconfirmed(self, incident: Incident, outage: DowntimeRow) -> bool:
+        """Return whether this part's outage ended without a recovery. Others in the incident may have ended otherwise."""
+        has_not_worked_since = self._is_latest(outage) and self._measured in ("unknown", "failing")
+        if ended_unconfirmed(incident, self._service):
+            return has_not_worked_since or self._was_last_to_fail(incident)
+        return has_not_worked_since and incident.state == "open"
+
+    def _was_last_to_fail(self, incident: Incident) -> bool:
+        """Return whether the latest failures that an incident lists include this part, or the whole service."""
+        affected = incident.affected_service(self._service)
+        return affected is None or any(each.get("table") in (None, self._name) for each in affected.failure_scopes)
 
     def _planned_times(self, incident: Incident, since: float) -> list[Span]:
         at = self._situation.at
@@ -125,3 +170,11 @@ class PartLineBuilder:
             if window.mute.severity == "page":
                 planned.append((window.start // 1, inf if window.contains(at) else ceil(window.end)))
         return union([*planned, *self._windows.follow(incident, self._name)])
+
+
+def _was_down(outages: Sequence[DowntimeRow], seconds: float) -> bool:
+    """Return whether most of a part's own requests failed for so long, even if its incident is only a ticket."""
+    of_traffic = [outage for outage in outages if "checks" not in outage.seen_by]
+    return any(
+        each.downtime_seconds >= max(seconds, DOWN_SHARE * (each.ended_at - each.began_at)) for each in of_traffic
+    )

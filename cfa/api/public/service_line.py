@@ -1,6 +1,7 @@
 """Work out what a status page says about a whole service (pure)."""
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from datetime import date, datetime
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
@@ -15,6 +16,8 @@ from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_services import Service
 
 AVAILABILITY_DAYS = 30
+CUSTOMER_WORDS = ("tenant", "customer", "account", "client", "org", "workspace")
+"""A ``part`` label with one of these words divides a service by customer."""
 PUBLIC_STATES: Mapping[str, public.State] = {
     "ok": "operational",
     "maintenance": "maintenance",
@@ -36,9 +39,10 @@ def service_line(situation: Situation, windows: PageWindows, name: str, counts: 
     row = situation.board.row(situation.numbers[name])
     timeline = situation.book.timeline(name)
     jobs = situation.evaluator.jobs.jobs
+    limited = _incidents_of_parts(situation, name)
     impacts = {}
     for incident in situation.incidents_of[name]:
-        impacts[incident.id] = impact_of(
+        impact = impact_of(
             incident,
             timeline,
             windows.started[name],
@@ -47,6 +51,7 @@ def service_line(situation: Situation, windows: PageWindows, name: str, counts: 
             recovered_at=recovered_at(incident, jobs),
             followed=windows.follow(incident, name),
         )
+        impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
 
     job = jobs.get(name) if row.job_only else None
     days = service_days(
@@ -58,10 +63,13 @@ def service_line(situation: Situation, windows: PageWindows, name: str, counts: 
         timeline=timeline if row.has_uptime else None,
         healthy=job.healthy_spans(situation.at) if job else (),
     )
+    state = _state(situation, row, impacts.values())
+    limited_to = _limited_to(situation, name, impacts) if state == "disrupted" else None
     service = public.Service(
         name=name,
         title=situation.config.inventory.title_of(name),
-        state=_state(situation, row, impacts.values()),
+        state="degraded" if limited_to else state,
+        limited_to=limited_to,
         has_uptime=row.has_uptime,
         uptime=row.uptime,
         uptime_estimated=row.uptime_estimated,
@@ -87,6 +95,29 @@ def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> p
     if any(impact.is_ongoing for impact in impacts):
         return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
     return "maintenance" if any(impact.is_planned for impact in impacts) else state
+
+
+def _limited_to(situation: Situation, name: str, impacts: Mapping[str, Impact]) -> public.LimitedTo | None:
+    """Return who is affected if only parts of a service fail now, or None if it fails as a whole."""
+    labels = []
+    for incident_id, impact in impacts.items():
+        if impact.is_ongoing and impact.is_outage:
+            affected = situation.incidents[incident_id].affected_service(name)
+            traffic = affected.only_traffic if affected else None
+            if traffic is None or not traffic.is_limited_to_parts:
+                return None
+            labels.append(traffic.part_label.casefold())
+    if not labels:
+        return None
+    return "some_customers" if any(word in labels[0] for word in CUSTOMER_WORDS) else "some_requests"
+
+
+def _incidents_of_parts(situation: Situation, name: str) -> set[str | None]:
+    """Return the incidents in which every recorded outage of a service was limited to parts."""
+    names = situation.config.inventory.renames.all_names(name)
+    outages = [outage for each in names for outage in situation.book.record.outages.get(each, {}).values()]
+    general = {outage.incident for outage in outages if not outage.is_limited_to_parts}
+    return {outage.incident for outage in outages} - general
 
 
 def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cfa.api.public.days import CountsByDay
 from cfa.api.public.entries import incident_entry, moment, notice_entry
-from cfa.api.public.impact import Impact
+from cfa.api.public.impact import Impact, has_open_alert, impact_without_outage
 from cfa.api.public.part_line import PartLineBuilder
 from cfa.api.public.service_line import Line, service_line
 from cfa.api.public.situation import Situation
@@ -55,7 +55,7 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
         incident = situation.incidents[incident_id]
         if entry := incident_entry(incident, impacts, page.name, situation.config.region):
             entries.append(entry)
-            if any(_has_open_alert(incident, owner_of(name)) for name in entry.services):
+            if any(impact.has_open_alert for impact in impacts if impact.service in entry.services):
                 open_alerts.add(entry.id)
     entries.sort(key=lambda entry: (entry.state == "ongoing", entry.started_at, entry.id), reverse=True)
 
@@ -104,7 +104,7 @@ def _impacts_by_incident(page: StatusPage, situation: Situation, lines: Sequence
         for incident in situation.incidents_of[owner_of(name)]:
             impact = line.impacts.get(incident.id)
             if impact is None and _has_update_for(incident, page, name):
-                impact = Impact(service=name, is_outage=False, is_open=_has_open_alert(incident, owner_of(name)))
+                impact = impact_without_outage(incident, name, is_open=has_open_alert(incident, owner_of(name)))
             if impact is not None:
                 by_incident.setdefault(incident.id, []).append(impact)
     return by_incident
@@ -114,11 +114,6 @@ def _has_update_for(incident: Incident, page: StatusPage, name: str) -> bool:
     """Return whether an operator has told a part about an incident. An update without services is for the whole page."""
     updates = [update for update in incident.public_updates if is_on_page(update, page.name)]
     return any(not update.services or is_concerned(name, update.services) for update in updates)
-
-
-def _has_open_alert(incident: Incident, service: str) -> bool:
-    affected = incident.affected_service(service)
-    return incident.state == "open" and (affected is None or affected.state != "recovered")
 
 
 def _notices(page: StatusPage, situation: Situation) -> Iterator[public.Notice]:

@@ -6,7 +6,10 @@ import pytest
 from cfa.api.public.addressees import UpdateAddressees
 from cfa.api.public.summary import page_content
 from cfa.incidents.public_updates import is_in_report
+from cfa.subscriptions.topics import topics_of
 from cfa.uptime.ledger.part_counts import PartCounts
+from dashboards.status.feed import atom_feed
+from dashboards.status.wording import headline
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 from tests.cfa.status_story import StatusStory, second_of
@@ -28,6 +31,10 @@ class _Story(StatusStory, TrafficStory):
 
     def page(self, name):
         return self.content(name).summary
+
+    def ending(self, name):
+        (topic,) = topics_of(self.content(name), {}).values()
+        return topic.ending and topic.ending.heading
 
     def addressees(self):
         situation = self.situation()
@@ -82,7 +89,8 @@ def test_a_tenant_that_joins_later_has_its_own_times_and_no_earlier_update(story
     assert (story.times("acme"), story.times("birch")) == ([(80, 140)], [(20, None)])
     assert page.services[0].downtime_seconds == entry.outages[0].downtime_seconds == pytest.approx(60)
     assert story.showing("shard") == ["birch"]
-    assert story.content("acme").open_alerts == {entry.id}
+    assert (story.content("acme").open_alerts, story.content("birch").open_alerts) == (set(), {entry.id})
+    assert (story.ending("acme"), story.ending("birch")) == ("Resolved", None)
 
 
 @pytest.mark.slow
@@ -185,6 +193,9 @@ def test_a_tenant_that_gives_up_has_not_recovered(story):
     story.per_second["birch"] = 0
     story.play(340)
     assert (story.stored[story.incident_id].state, story.page("birch").state) == ("closed", "no_data")
+    for name in ("birch", "/status"):
+        assert (story.page(name).incidents[0].state, story.ending(name)) == ("closed", "Closed")
+        assert b"resolved" not in atom_feed(story.page(name), "feed")
     story.per_second["birch"] = 1
     story.play(15)
     assert story.page("birch").state == "operational"
@@ -197,3 +208,34 @@ def test_checks_that_fail_during_a_tenants_outage_do_not_shorten_it(story):
     story.play(27, BIRCH_FAILS)
     story.play(40)
     assert story.page("birch").services[0].downtime_seconds == pytest.approx(80, abs=1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("label", "text"), [("tenant", "Some customers are affected"), ("route", "Some requests fail")]
+)
+def test_a_service_is_disrupted_only_if_it_fails_as_a_whole(label, text):
+    story = _Story({"api": {"counters": COUNTED | {"part": label}}})
+    story.play(60, BIRCH_FAILS)
+    page = story.page("/status")
+    assert (headline(page, page.state), page.services[0].days[-1].state) == (text, "degraded")
+    story.play(60, failing(1))
+    (line,) = story.page("/status").services
+    assert (line.state, line.limited_to, line.days[-1].state) == ("disrupted", None, "disrupted")
+
+
+@pytest.mark.slow
+def test_a_tenant_that_was_never_counted_has_no_data_unless_checks_fail():
+    story = _Story(pages={"typo": {"services": ["api/Acme"]}})
+    (line,) = story.page("typo").services
+    assert (line.state, line.uptime, line.days[-1].state) == ("no_data", None, "no_data")
+    story.play(15, checks=down("api"))
+    assert story.page("typo").state == "disrupted"
+
+
+@pytest.mark.slow
+def test_a_silenced_tenants_outage_goes_on_after_the_others_have_recovered(story):
+    story.plan(900, kind="silence", scope={"table": "api/birch"})
+    story.play(60, lambda stream: stream.part in ("acme", "birch"))
+    story.play(60, BIRCH_FAILS)
+    assert [story.page(name).incidents[0].state for name in ("acme", "birch")] == ["resolved", "ongoing"]
