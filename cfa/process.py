@@ -295,7 +295,7 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
 
 def _build_application(engine: Engine, api: Api, ledger_tls: ssl.SSLContext | None) -> web.Application:
     app = api.application()
-    history = HistoryApi(engine, api.services, ledger_tls)
+    history = HistoryApi(engine, api.services, api.parts, ledger_tls)
     api.add_ledger_routes(app, ledger_tls)
     app.router.add_get("/v1/history", history.get)
     return app

@@ -17,12 +17,15 @@ from msgspec.structs import replace
 
 from cfa.api.ledger_points import read_points
 from cfa.api.parameters import parse_choice, parse_time
+from cfa.api.part_routes import PartsApi
 from cfa.api.service_routes import ServicesApi
 from cfa.engine.engine import Engine
+from cfa.parts.graph import part_graph
 from cfa.services import history
 from cfa.services.source_views import source_lines
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.api_history import Graph, History, LocationCounts
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
@@ -54,8 +57,9 @@ class _CachedGraphs:
 class HistoryApi:
     """Handler of ``/v1/history``. It runs one ledger query at a time for each length of step."""
 
-    def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, engine: Engine, services: ServicesApi, parts: PartsApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
+        self._parts = parts
         self._cache: dict[tuple[range, bool], _CachedGraphs] = {}
         self._locks: dict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._request_limit = asyncio.Semaphore(MAX_WAITING)
@@ -72,6 +76,7 @@ class HistoryApi:
             in_detail = range_name != "90d"  # its daily bars need neither latencies nor sources
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
             cached = self._cache.get((starts, in_detail)) or _CachedGraphs(starts)
+            await self._load_part_graphs(cached, set(filter(self._parts.is_part, names)) - cached.graphs.keys())
             if new := set(names) - cached.graphs.keys():
                 await self._load_graphs(cached, new, in_detail=in_detail)
             for name in set(names if by_location else ()) - cached.locations.keys():
@@ -107,7 +112,15 @@ class HistoryApi:
         if not 0 <= end - start <= history.MAX_SPAN_SECONDS:
             days = history.MAX_SPAN_SECONDS // 86_400
             raise web.HTTPBadRequest(text=f"start must be in the past, and 0 to {days} days before end")
-        return None, history.steps_between(start, end, now, is_probed=all(map(catalogue.scopes_of, names)))
+        # A part's outages are on record to the second, so its steps can be as short as those of probes.
+        has_fine_steps = all(catalogue.scopes_of(name) or self._parts.is_part(name) for name in names)
+        return None, history.steps_between(start, end, now, is_probed=has_fine_steps)
+
+    async def _load_part_graphs(self, cached: _CachedGraphs, names: set[str]) -> None:
+        books = {service: await self._parts.book(service) for service in set(map(owner_of, names))}
+        for name in names:
+            cached.graphs[name] = part_graph(books[owner_of(name)], part_of(name), cached.starts)
+            await asyncio.sleep(0)
 
     async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""

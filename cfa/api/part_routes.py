@@ -12,6 +12,7 @@ from cfa.uptime.part_book import PartBook, PartUptime, divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -47,6 +48,17 @@ class PartsApi:
         if service not in self._live:
             self._live[service] = LiveParts(self._uptime, service)
         return common_label(inventory.services[service].part_labels.values()), self._live[service]
+
+    def is_part(self, name: str) -> bool:
+        """Return whether a name such as ``api/acme`` is that of a part of a divided service."""
+        service = service_of(name)
+        return service is not None and service in divided_services(self._engine.config.inventory)
+
+    async def book(self, service: str) -> PartBook | None:
+        """Return the last 30 days of a service's parts, or None until their counts have been read."""
+        _, live = self._parts_of(service)
+        ranking = await live.ranking()
+        return live.book(ranking.counts) if ranking else None
 
     def _overflowing(self, service: str) -> list[TrafficSource]:
         traffic = self._engine.evaluator.traffic

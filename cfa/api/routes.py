@@ -89,6 +89,7 @@ class Api:
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, database)
         self.services = ServicesApi(engine, database, uptime or LiveUptime(engine, database), self._with_health)
+        self.parts = PartsApi(engine, self.services.uptime)
         daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
         self.status_pages = StatusPageApi(engine, database, self.services, daily_counts)
         self._by_location: ByLocationApi | None = None
@@ -106,7 +107,7 @@ class Api:
         app.router.add_get("/v1/locations", self.locations)
         app.router.add_get("/v1/openapi.json", _openapi)
         self.services.add_routes(app.router)
-        PartsApi(self._engine, self.services.uptime).add_routes(app)
+        self.parts.add_routes(app)
         self._people.add_routes(app.router)
         self.operators.add_routes(app.router)
         app.router.add_get("/v1/status-page", self.status_pages.get)

@@ -256,7 +256,7 @@ class ServiceBoard:
             good=good,
             bad=bad,
             availability=availability(good, bad),
-            watched_since=self._watched_since(number),
+            watched_since=self._watched_since(number) if self._is_probed[number] else self._counted_since(number),
             burn_rate=self._burn_rate(number),
             budget_remaining=earned_budget.left,
             budget_gone_at=earned_budget.gone_at,
@@ -327,6 +327,13 @@ class ServiceBoard:
         if first_hour is not None and self.at - first_hour < WINDOW_SECONDS[LONGEST] - HOUR:
             return first_hour
         return None
+
+    def _counted_since(self, number: int) -> float | None:
+        """Return since when a service without probes has been counted, or None if that is unknown or over 30 days."""
+        if not self.has_uptime[number] or not self.book.has_ledger:
+            return None
+        since = min((start for start, _ in self.book.timeline(self.names[number]).watched), default=None)
+        return since if since is not None and self.at - since < BUDGET_SECONDS - HOUR else None
 
     def _burn_rate(self, number: int) -> float | None:
         good, bad = self.counts[SHOWN_WINDOWS["1h"], number].tolist()

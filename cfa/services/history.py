@@ -169,6 +169,8 @@ def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -
     """
     spans = []
     for incident in incidents:
+        if incident.is_about_standing_errors:
+            continue
         affected = next((affected for affected in incident.affected if affected.service == service), None)
         severity = incident.severity if affected is None or affected.was_due else "watch"
         for start, end in incident.outages(service):

@@ -95,10 +95,15 @@ def _job_recovered_at(job: Job) -> float | None:
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
-    """Sort incidents by severity, pages first, and then oldest first."""
+    """Sort incidents by severity, pages first, and then oldest first. Standing errors come last."""
     return sorted(
         incidents,
-        key=lambda incident: (-SEVERITY_ORDER.index(incident.severity), incident.first_failure_at, incident.id),
+        key=lambda incident: (
+            incident.is_about_standing_errors,
+            -SEVERITY_ORDER.index(incident.severity),
+            incident.first_failure_at,
+            incident.id,
+        ),
     )
 
 

@@ -8,7 +8,11 @@ from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_services import SourceFigures
+from fivenines_core.wire.series import ScrapeState
+
+_ROLES = {"servers": "server", "clients": "client"}
 
 
 def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
@@ -20,6 +24,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
     for source in sources_of(book, service):
         part_labels = book.inventory.services[service].part_labels
         month = source.between(end - BUDGET_SECONDS, end)
+        targets = _targets_of(evaluator, service, source.name)
         figures.append(
             SourceFigures(
                 name=source.name,
@@ -28,6 +33,8 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
                 counts_for_uptime=source.counts_for_uptime,
                 watched_until=max((until for _, until in source.timeline.watched), default=None),
                 unreadable_since=unreadable.get(source.name),
+                targets=len(targets),
+                unreadable_targets=sum(not target.up for target in targets),
                 pending_since=pending.get(source.name),
                 part_label="" if source.name == "checks" else part_labels.get(source.name, ""),
             )
@@ -44,6 +51,12 @@ def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: r
         steps = zip(starts, uptime_by_step(source.timeline, starts), strict=True)
         lines[source.name] = [step.uptime if start < read_until else None for start, step in steps]
     return lines
+
+
+def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeState]:
+    own = [each for each in evaluator.servers.targets.values() if owner_of(each.target) == service]
+    # A large service's latencies are a query of their own, which says nothing about its counts.
+    return [each for each in own if each.role == _ROLES.get(source) and not each.target.endswith("/durations")]
 
 
 def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:

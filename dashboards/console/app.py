@@ -84,7 +84,7 @@ class Console:
         app.on_response_prepare.append(_add_default_headers)
         renderer, histories = self._renderer, HistoryCache(self._engine)
         OperatorPages(self._engine, histories, renderer).add_routes(app.router)
-        PartPages(self._engine, renderer).add_routes(app.router)
+        PartPages(self._engine, histories, renderer).add_routes(app.router)
         PublishingPages(self._engine, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
         status_routes = StatusRoutes(self._config, self._engine.get)

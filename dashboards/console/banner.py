@@ -6,7 +6,7 @@ and the matrix lists the last minute's results of all cells. The first of these 
 1. The alarm engine does not respond.
 2. There is no fresh data: say for how long.
 3. A probed endpoint has never responded and no incident is paging: name the endpoint.
-4. Incidents are open: count them.
+4. Incidents are open: count them, apart from tickets for standing errors.
 5. The first measurements are still under way: show the progress.
 6. Some cells have no usable result.
 7. Probes failed in the last minute: name the incident that just closed, or say that too few failed for an alarm.
@@ -60,8 +60,9 @@ def choose_banner(
     unanswered = _never_responded_banner(status.matrix)
     if unanswered and not any(incident.severity == "page" for incident in open_incidents):
         return unanswered
-    if open_incidents or status.incidents_open:
-        return _incident_banner(status, open_incidents)
+    acute = [incident for incident in open_incidents if not incident.is_about_standing_errors]
+    if acute or (status.incidents_open and not open_incidents):
+        return _incident_banner(status, acute)
     if not status.ready:
         title = f"Measuring… {status.cells_answered} of {wording.plural(status.cells_expected, 'cell')}"
         return Banner("warn", "…", title, "Waiting for a first response in every cell.")
@@ -140,6 +141,8 @@ def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: I
         failure_text = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
         if just_closed is not None:
             detail = f"{title_of(just_closed)}; {failure_text}."
+            if just_closed.may_still_fail:
+                return Banner("warn", "!", "An incident was just closed", detail)
             return Banner("warn", "✓", "An incident was just resolved", detail)
         return Banner("warn", "!", "No incident, a few failures", f"{failure_text}; not enough for an alarm.")
     if silent:  # rarely probed cells that are not due yet

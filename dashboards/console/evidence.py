@@ -6,7 +6,8 @@ An incident's observers (the field ``witnesses``) are the canary hosts, customer
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.incident_page import request_of, result_of, traffic_findings
+from dashboards.console.incident_page import request_of, result_of
+from dashboards.console.incident_traffic import traffic_findings
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import FailureExample

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from dashboards.console import wording
 from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.incident import AffectedService
 
 INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
 """The scope keys of incidents about the alarm engine itself, which no silence covers."""
@@ -116,9 +117,14 @@ def unacknowledged(incident: Incident) -> list[str]:
 
 
 def silence_scope(incident: Incident) -> dict[str, str]:
-    """Return the patterns that match exactly the incident's services, or else its scope. Empty if none can."""
+    """Return the patterns that match what fails: parts, a check, services, or else its scope. Empty if none can."""
+    if parts := _silenced_parts(incident):
+        return {"table": _patterns(parts)}
     if services := _silenced_services(incident):
-        return {"service": ",".join(glob.escape(name).replace(",", "[,]") for name in services)}
+        scope = {"service": _patterns(services)}
+        if check := _silenced_check(incident):
+            scope["endpoint"] = glob.escape(check)
+        return scope
     if incident.scope.keys() & INTERNAL_SCOPE_KEYS:
         return {}
     return {key: glob.escape(name) for key, name in incident.scope.items() if key != "tables"}
@@ -132,10 +138,10 @@ def silence_severity(incident: Incident) -> str:
 def silence_text(incident: Incident) -> str:
     """Say what the incident's silence mutes."""
     scope = {key: incident.scope[key] for key in silence_scope(incident) if key in incident.scope}
-    if services := _silenced_services(incident):
-        subject = wording.listing(services)
-    elif "table" in scope and incident.affected:
-        subject = scope["table"]  # a part of a service, such as api/acme
+    if names := _silenced_parts(incident) or _silenced_services(incident):
+        subject = wording.listing(names)
+        if check := _silenced_check(incident):
+            subject = f"the check {check} of {subject}"
     elif list(scope) == ["region"]:
         subject = "any service"
     else:
@@ -145,12 +151,40 @@ def silence_text(incident: Incident) -> str:
     return f"No tickets are sent about {subject}. Pages still are."
 
 
-def _silenced_services(incident: Incident) -> list[str]:
-    """Return the services that have not recovered; none if the incident is about a location, a part or a database."""
-    if incident.scope.keys() & {"observer_zone", "table"}:
+def _patterns(names: list[str]) -> str:
+    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
+
+
+def _still_affected(incident: Incident) -> list[AffectedService]:
+    """Return the services that have not recovered; none if the incident is about a location or a database."""
+    if "observer_zone" in incident.scope:
         return []
-    affected_services = [each for each in incident.affected if each.state != "recovered"] or incident.affected
-    return sorted(each.service for each in affected_services)
+    return [each for each in incident.affected if each.state != "recovered"] or list(incident.affected)
+
+
+def _silenced_services(incident: Incident) -> list[str]:
+    return sorted(each.service for each in _still_affected(incident))
+
+
+def _silenced_parts(incident: Incident) -> list[str]:
+    """Return the failing parts, such as ``api/acme``, if nothing else fails and the incident lists them all."""
+    parts = []
+    for affected in _still_affected(incident):
+        scopes = affected.failure_scopes
+        are_all_listed = affected.traffic is None or affected.traffic.part_count <= len(scopes)
+        if not are_all_listed or any("table" not in scope for scope in scopes):
+            return []
+        parts += [scope["table"] for scope in scopes]
+    return sorted(parts)
+
+
+def _silenced_check(incident: Incident) -> str | None:
+    """Return the check that fails, if nothing else does and its service has others that work."""
+    match _still_affected(incident):
+        case [affected] if affected.healthy_checks:
+            checks = {scope.get("endpoint") for scope in affected.failure_scopes}
+            return checks.pop() if len(checks) == 1 else None
+    return None
 
 
 def _chips(incident: Incident, zone: str) -> tuple[str, ...]:

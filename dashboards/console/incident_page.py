@@ -4,27 +4,27 @@ The statistics behind the incident are in :mod:`dashboards.console.evidence`.
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
+from dashboards.console.incident_traffic import WorstPart, parts_heading, traffic_findings, worst_parts
 from dashboards.console.publishing import latest_update
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
-from fivenines_core.wire.incident import AffectedService, FailureExample, TimelineEntry
-from fivenines_core.wire.traffic import FailedShare
+from fivenines_core.wire.incident import UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
 
 SERVICES_MAX = 50
 GRAPHS_MAX = 3
 RESPONSES_MAX = 3
+DAY_SECONDS = 86_400
 RECENT_SECONDS = 3_400
 """Graphs that begin within this time have steps of seconds; older ones have steps of five minutes."""
 EVENT_LABELS = {
-    "closed": "Resolved",
     "folded": "Merged into another incident",
     "noted": "Note",
     "published": "Public update",
@@ -81,6 +81,8 @@ class IncidentPage:
     contacts: tuple[Service, ...]
     responses: tuple[Response, ...]
     traffic: tuple[tuple[str, str], ...]
+    parts_heading: str
+    parts: tuple[WorstPart, ...]
     services: tuple[Related, ...]
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
@@ -94,13 +96,20 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
     return IncidentPage(
         facts=(
             _duration_fact(incident, now),
-            *(_downtime_facts(incident, services) or _request_facts(incident, own)),
+            *(
+                _standing_facts(incident, own)
+                or _part_facts(incident, services)
+                or _downtime_facts(incident, services)
+                or _request_facts(incident, own)
+            ),
             _notified_fact(incident),
         ),
         next_steps=_next_steps(incident),
         contacts=tuple(service for service in own if service.runbook or service.owner),
         responses=_responses(incident),
         traffic=tuple((label, text) for label, text in traffic_findings(incident) if text),
+        parts_heading=parts_heading(incident),
+        parts=tuple(worst_parts(incident)),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
         timeline=tuple(_timeline_row(event, incident) for event in shown_entries(incident)),
@@ -139,6 +148,8 @@ def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
 
 
 def _duration_fact(incident: Incident, now: float) -> Fact:
+    if incident.is_about_standing_errors and incident.state == "open":
+        return Fact("Seen for", duration_of(incident, now), "these errors are no outage, and page nobody")
     if incident.state == "open":
         first_paged_at = next((each.at for each in incident.timeline if each.event == "paged"), incident.paged_at)
         paged = first_paged_at and f", paged after {wording.duration(first_paged_at - incident.started_at)}"
@@ -148,6 +159,41 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
             f"{'until it recovered' if incident.works_since else 'so far'}{paged or ''}",
         )
     return Fact("Duration", duration_of(incident, now), reason_text(incident.closed_reason))
+
+
+def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
+    """Return the share of standing errors and what they cost a day; nothing for any other incident."""
+    traffic = incident.affected[0].traffic if incident.is_about_standing_errors else None
+    if traffic is None:
+        return []
+    counts = f"{wording.whole(traffic.failures)} of {wording.plural(traffic.requests, 'request')}"
+    facts = [Fact("Failed", wording.small_percent(traffic.share), f"{counts} within a day, outside outages")]
+    if allowed := own[0].downtime_allowed_seconds:
+        spent = budget_percent(traffic.share * DAY_SECONDS / allowed)
+        facts.append(Fact("Error budget used a day", spent, f"of {wording.duration(allowed)} in 30 days, at this rate"))
+    return facts
+
+
+def _part_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
+    """Return the worst part's cost beside its service's, if it is higher. A dead tenant costs a service very little."""
+    worst = next(iter(worst_parts(incident)), None)
+    if worst is None or worst.downtime_seconds <= (incident.downtime or 0.0) + 1:
+        return []
+    service = services.get(worst.service) or Service(name=worst.service)
+    of_service = next(each.downtime_seconds or 0.0 for each in incident.affected if each.service == worst.service)
+    return [
+        _cost_fact(f"{worst.label} {worst.part}", worst.downtime_seconds, service),
+        _cost_fact(f"all of {service.label}", of_service, service),
+    ]
+
+
+def _cost_fact(whose: str, seconds: float, service: Service) -> Fact:
+    details = []
+    if allowed := service.downtime_allowed_seconds:
+        details.append(f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} in 30 days")
+    if service.planned_downtime_seconds:
+        details.append("before any planned work is taken out")
+    return Fact(f"Downtime of {whose}", wording.duration(seconds) if seconds >= 1 else "under 1 s", ", ".join(details))
 
 
 def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
@@ -245,6 +291,8 @@ def _own_service(incident: Incident, service: Service, now: float) -> Related:
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
     is_over = affected.state == "recovered" or (affected.recovered_at and service.state == "ok")
     mood = "healthy" if is_over else "failing" if (affected.state, incident.severity) == ("failing", "page") else "warn"
+    if affected.end_reason in UNCONFIRMED_ENDS:
+        mood = "unknown"
     return Related(service.name, service.label, mood, " · ".join(_affected_details(incident, affected, now)))
 
 
@@ -256,7 +304,10 @@ def _affected_details(incident: Incident, affected: AffectedService, now: float)
         details.append(wording.recovered(affected.recovered_at, now))
     elif affected.since is not None:
         length = wording.duration((affected.until or incident.ended_at or now) - affected.since)
-        details.append(f"back after {length}" if affected.state == "recovered" else f"for {length}")
+        if affected.end_reason in UNCONFIRMED_ENDS:
+            details.append(f"closed after {length}: {reason_text(affected.end_reason)}")
+        else:
+            details.append(f"back after {length}" if affected.state == "recovered" else f"for {length}")
     details += [wording.downtime(affected.downtime_seconds)] if affected.downtime_seconds else []
     return details + ([f"acknowledged by {affected.acknowledged_by}"] if affected.acknowledged_by else [])
 
@@ -281,8 +332,10 @@ def _related_incidents(incident: Incident, others: Sequence[Incident], now: floa
     relations |= dict.fromkeys(incident.children, "merged into this incident")
     known = {other.id: other for other in others if other.id != incident.id}
     for other in known.values():
+        # Standing errors last for weeks, so everything happens at the same time as they do.
+        is_standing = incident.is_about_standing_errors or other.is_about_standing_errors
         # The search goes by the time of closing, which can be well after the end of the failures.
-        if (other.ended_at or now) >= incident.started_at:
+        if (other.ended_at or now) >= incident.started_at and not is_standing:
             relations.setdefault(other.id, "at the same time")
     return tuple(_incident_link(key, known.get(key), relation, now) for key, relation in relations.items())
 
@@ -299,25 +352,9 @@ def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     severity = event.severity if event.event in ("opened", "reopened") else ""
     reason = reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
     label = EVENT_LABELS.get(event.event) or wording.capital(wording.phrase(event.event))
+    if event.event == "closed" and event.reason not in UNCONFIRMED_ENDS:
+        label = "Resolved"
     audience = audience_text(event)
     detail = ", ".join(part for part in (severity, reason, audience, event.by and f"by {event.by}") if part)
     offset = event.at - incident.started_at
     return TimelineRow(event.at, f"+{wording.duration(offset)}" if offset >= 0 else "", label, detail, event.note or "")
-
-
-def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
-    """Yield what the servers and clients of each service have counted."""
-    for affected in incident.affected[:SERVICES_MAX]:
-        if (traffic := affected.traffic) is None:
-            continue
-        whose = f" ({affected.service})" if len(incident.affected) > 1 else ""
-        yield f"Seen by{whose}", _shares(traffic.sources)
-        yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
-        yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
-        yield f"Zone{whose}", traffic.zone or ""
-        yield f"Version{whose}", traffic.version or ""
-        yield f"Only client{whose}", traffic.lone_client or ""
-
-
-def _shares(shares: Iterable[FailedShare]) -> str:
-    return ", ".join(f"{each.name} {wording.small_percent(each.share)}" for each in shares)

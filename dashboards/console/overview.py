@@ -71,10 +71,11 @@ def headline(
         title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
         reason = response.monitoring.feed_error or "check the canaries and the collector"
         return Headline("unknown", title, f"The figures below are old: {reason}.")
-    if response.incidents:
-        worst = min(response.incidents, key=_urgency)
+    if acute := [each for each in response.incidents if not each.is_about_standing_errors]:
+        worst = min(acute, key=_urgency)
         card = incident.card(worst, response.at, zone)
         return Headline(card.mood, card.title, card.brief, worst)
+    no_incident = "Only standing errors have a ticket." if response.incidents else "No incident is open."
     total = wording.plural(sum(response.counts.values()), "service")
     for name, display in STATES.items():
         if name != "ok" and response.counts.get(name):
@@ -83,16 +84,18 @@ def headline(
             ):
                 state_text = condition(service, response.at, zone)
                 return Headline(
-                    display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. No incident is open."
+                    display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. {no_incident}"
                 )
             title = f"{display.word}: {wording.whole(response.counts[name])} of {total}"
-            return Headline(display.mood, title, "No incident is open.")
+            return Headline(display.mood, title, no_incident)
     if not response.counts.get("ok"):
         return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := [*problems(response.monitoring), *fleet_warnings]:
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
     if caveats:
         return Headline("warn", "No open incident", caveats[0])
+    if response.incidents:
+        return Headline("healthy", "All healthy", f"{total}. {no_incident}")
     return Headline("healthy", "All healthy", f"{total}, no open incident.")
 
 

@@ -14,6 +14,7 @@ from dashboards.console import budget, evidence, incident_page, overview
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
+from dashboards.console.incident_traffic import worst_parts
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mutes
@@ -123,7 +124,7 @@ class OperatorPages:
         return {}
 
     async def _service(self, request: web.Request) -> View:
-        name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
+        name, span = request.match_info["name"], range_param(request)
         service = await self._read(f"/v1/services/{segment(name)}?limit={SERVICE_PARTS}", ServiceDetail)
         past_query = _encode_query(state="all", service=name, blips="exclude", limit=5)
         wait = MANY_PARTS_WAIT_SECONDS if service.parts_omitted > MANY_PARTS else None
@@ -161,11 +162,14 @@ class OperatorPages:
         incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
         now, graphed = time.time(), incident_page.graphed_services(incident)
         start, end = incident_page.graph_span(incident, now)
-        services, others, series = await asyncio.gather(
+        parts = [part.name for part in worst_parts(incident)]
+        services, others, series, part_series = await asyncio.gather(
             self._with_dependencies(incident_page.services_of(incident)),
             self._simultaneous(incident),
             self._histories.get(graphed, HistoryQuery(start=start, end=end)),
+            self._histories.get(parts, HistoryQuery(start=start, end=end)),
         )
+        series |= part_series
         incident = incident_page.with_recovery(incident, services)
         values = {"incident": incident, "now": now, "services": services, "graphed": graphed, "series": series}
         views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
@@ -231,6 +235,11 @@ def text_param(request: web.Request, name: str) -> str:
 def _choice_param(request: web.Request, name: str, choices: Collection[str]) -> str:
     """Return a query parameter if it is one of ``choices``. Otherwise return "", which the form shows as no filter."""
     return request.query[name] if request.query.get(name) in choices else ""
+
+
+def range_param(request: web.Request) -> str:
+    """Return the time that a page's graphs cover: one of the ``RANGES``."""
+    return _choice_param(request, "range", RANGES) or "1d"
 
 
 def offset_param(request: web.Request) -> int:

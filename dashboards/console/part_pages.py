@@ -1,12 +1,16 @@
 """The console's pages on the parts of a service, such as its tenants (shell)."""
 
+import asyncio
 from urllib.parse import urlencode
 
 from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, NotFound
-from dashboards.console.pages import offset_param, text_param
+from dashboards.console.histories import HistoryCache, HistoryQuery
+from dashboards.console.incident_traffic import commonest_status
+from dashboards.console.pages import RANGES, offset_param, range_param, text_param
 from dashboards.console.rendering import Renderer, View, segment
+from fivenines_core.wire.api_incidents import Incidents
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 PAGE_SIZE = 50
@@ -15,8 +19,9 @@ PAGE_SIZE = 50
 class PartPages:
     """The list of a service's parts, and the page of one."""
 
-    def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
+    def __init__(self, engine: AlarmEngineClient, histories: HistoryCache, renderer: Renderer) -> None:
         self._engine = engine
+        self._histories = histories
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -40,7 +45,19 @@ class PartPages:
         except NotFound as error:
             text = f"{parts.service} has had no requests of the {parts.label} {name} in 30 days. {parts.warning or ''}"
             raise NotFound(text.rstrip(". ")) from error
-        return View("part.html", {"part": part, "parts": parts, "now": part.at})
+        full_name = f"{part.service}/{part.part}"
+        span = range_param(request)
+        series, statuses = await asyncio.gather(
+            self._histories.get([full_name], HistoryQuery(span)), self._statuses(part)
+        )
+        graph = {"ranges": RANGES, "span": span, "series": series.get(full_name)}
+        return View("part.html", {"part": part, "parts": parts, "now": part.at, "statuses": statuses, **graph})
+
+    async def _statuses(self, part: PartWithOutages) -> dict[str, str]:
+        """Return the commonest status in the latest incidents that name a part, by their ids."""
+        query = urlencode({"state": "all", "service": f"{part.service}/{part.part}", "limit": PAGE_SIZE})
+        found = await self._engine.read_optional(f"/v1/incidents?{query}", Incidents) or Incidents()
+        return {incident.id: commonest_status(incident, part.service) for incident in found.incidents}
 
     async def _read_parts(self, request: web.Request, **query: str | int) -> Parts:
         service = request.match_info["name"]

@@ -74,7 +74,11 @@ def _check_tile(service: ServiceDetail, check: Check, location: str, result: Che
 def caveats(service: ServiceDetail) -> list[str]:
     """Say what the service's state leaves out: sources that cannot be read, and red tiles below the word "Healthy"."""
     sentences = sources.unreadable(service)
-    if service.state == "ok" and not service.incidents and (failures := _recent_failures(service)):
+    if (
+        service.state == "ok"
+        and all(each.is_note for each in service.incidents)
+        and (failures := _recent_failures(service))
+    ):
         sentences.append(failures)
     return sentences
 

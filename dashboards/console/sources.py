@@ -39,12 +39,17 @@ def cards(service: ServiceDetail) -> list[SourceCard]:
 
 
 def unreadable(service: ServiceDetail) -> list[str]:
-    """Return a sentence for each source that cannot be read."""
-    return [
-        f"The {source.name}' counters have been unreadable {_since(service, source.unreadable_since)}"
-        for source in service.sources
-        if source.unreadable_since is not None
-    ]
+    """Return a sentence for each source that cannot be read, or only in part."""
+    sentences = []
+    for source in service.sources:
+        if source.unreadable_since is not None:
+            since = _since(service, source.unreadable_since)
+            sentences.append(f"The {source.name}' counters have been unreadable {since}")
+        elif 0 < source.unreadable_targets < source.targets:
+            sentences.append(
+                f"The counters of {source.unreadable_targets} of {source.targets} {source.name} cannot be read"
+            )
+    return sentences
 
 
 def pending(service: ServiceDetail) -> str:

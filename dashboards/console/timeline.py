@@ -20,6 +20,7 @@ REASON_TEXTS = {
     "witnesses_recused": "false alarm: the canaries were faulty",
     "canaries_heard_again": "the canaries report again",
     "no_recent_results": "no results any more; recovery was not confirmed",
+    "standing_errors": "not fixed; it has moved to the ticket for standing errors",
     "no_longer_watched": "no longer monitored",
     "attempts_vanished": "no more requests",
     "judgement_state_lost": "closed by a restart of fivenines",
@@ -43,6 +44,8 @@ def shown_entries(incident: Incident) -> list[TimelineEntry]:
     """Return the timeline with the titles of destinations in place of their names, and with one entry for its opening."""
     notes = {f"sent to {name}": f"sent to {title}" for name, title in incident.destination_titles.items()}
     entries = [replace(entry, note=notes.get(entry.note or "", entry.note)) for entry in incident.timeline]
+    if incident.is_about_standing_errors:  # its updates have the same reason as the end of a page that moves to it
+        entries = [replace(each, reason="new_figures") if each.event == "updated" else each for each in entries]
     match entries:
         # A new incident for a failure that has returned is opened silently, and reopened in the same moment.
         case [first, second, *rest] if second.event == "reopened" and second.at == first.at:

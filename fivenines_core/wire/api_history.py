@@ -2,6 +2,9 @@
 
 import msgspec
 
+OF_PART = "part"
+"""The ``source`` of the graph of a tenant or route, which has only ``uptime`` and ``downtime_seconds``."""
+
 
 class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
     """The time span of an incident. ``end`` is None while it is open; only then can it have ``recovered_at``."""
@@ -59,8 +62,9 @@ class Series(Graph, frozen=True, kw_only=True):
 
     @property
     def first_step(self) -> int | None:
-        """The index of the first step with attempts, or None if there is none."""
-        return next((index for index, good in enumerate(self.good) if good is not None), None)
+        """The index of the first step with attempts, or with a part's uptime. None if there is none."""
+        values = self.uptime if self.source == OF_PART else self.good
+        return next((index for index, value in enumerate(values or ()) if value is not None), None)
 
     @property
     def first_data_at(self) -> float | None:

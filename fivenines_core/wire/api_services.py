@@ -224,6 +224,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
 
     ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
     to within five minutes. ``unreadable_since`` is null unless none of its targets can be scraped.
+    ``targets`` is the number of those, and ``unreadable_targets`` of the ones whose last scrape failed.
     ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
     ``part_label`` is its ``part`` setting, such as ``tenant``.
     """
@@ -234,6 +235,8 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     counts_for_uptime: bool = True
     watched_until: float | None = None
     unreadable_since: float | None = None
+    targets: int = 0
+    unreadable_targets: int = 0
     pending_since: float | None = None
     part_label: str = ""
 

@@ -111,6 +111,11 @@ class ReportedIncident:
         inventory = inventory or Inventory()
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
         notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
+        failing = incident.outages()
+        if incident.is_about_standing_errors:  # it is no outage; its cost is among the scattered failures
+            spans = ()
+            failing = []
+            services = []
         return cls(
             id=incident.id,
             severity="page" if page_times else incident.severity,
@@ -128,7 +133,7 @@ class ReportedIncident:
             episodes=spans,
             failing_seconds=None
             if incident.closed_at is None
-            else sum((end or start) - start for start, end in incident.outages()),
+            else sum((end or start) - start for start, end in failing),
             tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
@@ -202,6 +207,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
         )
         burned = episode.budget_burned if isinstance(episode, Episode) else evidence.budget_burned
         burned = burned if own is None or own.budget_burned is None else own.budget_burned
+        end_reason = (own.end_reason if own else None) or episode.closed_reason
         for began, ended in spans:
             is_paged = began == spans[0][0] and (own is None or own.was_due)
             paged_at, acknowledged_at = (
@@ -217,7 +223,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
                 duration_seconds=None if ended is None else ended - began,
                 paged_at=paged_at,
                 acknowledged_at=acknowledged_at,
-                recovered=ended is not None and (not is_last or episode.closed_reason in (None, *RECOVERY_REASONS)),
+                recovered=ended is not None and (not is_last or end_reason in (None, *RECOVERY_REASONS)),
                 budget_burned=burned if is_last and ended is not None else None,
                 failure_ratio=ratio if episode is incident else None,
                 scope=own.scope if own else incident.scope,

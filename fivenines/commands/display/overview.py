@@ -169,6 +169,9 @@ def _line(text: str, style: str = "") -> Text:
 
 def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
     counts, open_count = {state: n for state, n in overview.counts.items() if n}, overview.incidents_open
+    # Tickets for standing errors do not count. They are listed last, so all other incidents come before the first.
+    if any(each.is_about_standing_errors for each in overview.incidents):
+        open_count = sum(not each.is_about_standing_errors for each in overview.incidents)
     worst = next(iter(counts), "unknown")
     worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
     prefix = (

@@ -29,7 +29,7 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
 from fivenines_core.wire.api_status import Cell, Status, Window
-from fivenines_core.wire.incident import TimelineEntry
+from fivenines_core.wire.incident import UNCONFIRMED_ENDS, TimelineEntry
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
 """Display order of the operations; only those that are probed are shown."""
@@ -238,6 +238,8 @@ def _describe_times(incident: Incident) -> str:
         return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
     seconds, cost = incident.duration_seconds, incident.evidence.budget_burned
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
+    if seconds is not None and incident.closed_reason in UNCONFIRMED_ENDS:
+        lasted = f"closed after {duration(seconds)} without a recovery"
     is_of_store = not any(map(is_check, incident.blast_radius.operations))
     return f"{began}, {lasted}" + (f", {budget_percent(cost)} of budget" if cost and is_of_store else "")
 

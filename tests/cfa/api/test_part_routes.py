@@ -68,8 +68,17 @@ async def test_the_api_lists_the_worst_first_with_search_and_pages(config):
         ]
         assert [each["part"] for each in (await listed(config, "q=T7&offset=1&limit=2"))["parts"]] == ["t70", "t71"]
         assert (await get(config, "/v1/services/mail/parts"))[1]["label"] == ""
+        graphs = (await get(config, "/v1/history?service=shop/t7&service=shop/typo&range=90d"))[1]["services"]
+        assert sum(filter(None, graphs["shop/t7"]["downtime_seconds"])) == 150
+        assert graphs["shop/typo"]["uptime"] is None
         for path, code in {"none/parts": 404, "mail/part?part=small": 404, "shop/part": 400}.items():
             assert (await get(config, f"/v1/services/{path}"))[0] == code
+
+
+async def test_a_service_without_checks_says_since_when_it_is_counted(config):
+    async with engine(config.model_copy(update={"services": {"shop": 20.0}})):
+        await listed(config)
+        assert (await get(config, "/v1/services/shop"))[1]["watched_since"] == DAY.start
 
 
 async def test_a_tenants_response_conforms_to_the_description(config):

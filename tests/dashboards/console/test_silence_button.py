@@ -9,6 +9,7 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import AffectedService
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.world import START, ZONES
 
 
@@ -45,6 +46,22 @@ def test_on_a_locations_ticket_it_mutes_no_page():
     assert [incident.muted_by for incident in story.evaluator.incidents()] == [(), ("s-1",)]
 
 
+@pytest.mark.slow
+def test_it_mutes_the_failing_tenants_and_a_further_one_pages():
+    story = TrafficStory()
+    story.per_second = {"acme": 5, "birch": 5, "cedar": 5, "elm": 100}
+    story.play(20)
+    story.play(50, lambda stream: stream.part in ("acme", "birch"))
+    assert press_silence(story) == "Nobody is notified about api/acme and api/birch."
+    story.play(20, lambda stream: stream.part in ("acme", "birch"))
+    assert story.evaluator.incidents()[0].muted_by == ("s-1",)
+    story.play(130, lambda stream: stream.part != "elm")
+    assert len(story.pages()) == 2
+
+
+ONE_CHECK = AffectedService(service="shop", state="failing", scope={}, checks=("map",), healthy_checks=("home",))
+
+
 @pytest.mark.parametrize(
     ("fields", "scope", "text"),
     [
@@ -54,6 +71,7 @@ def test_on_a_locations_ticket_it_mutes_no_page():
             "about shop.",
         ),
         ({"affected": [AffectedService(service="a,b", state="failing", scope={})]}, {"service": "a[,]b"}, "about a,b."),
+        ({"affected": [ONE_CHECK]}, {"service": "shop", "endpoint": "map"}, "about the check map of shop."),
         ({"scope": {"service": "backup"}}, {"service": "backup"}, "about service backup."),
         ({"scope": {"region": "local"}}, {"region": "local"}, "Nobody is notified about any service."),
         ({"scope": {"region": "local"}, "severity": "ticket"}, {"region": "local"}, "Pages still are."),

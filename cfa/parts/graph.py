@@ -1,0 +1,20 @@
+"""Draw one part's uptime over time (pure)."""
+
+from msgspec.structs import replace
+
+from cfa.services.history import build_graph, with_uptime
+from cfa.uptime.part_book import PartBook
+from fivenines_core.wire.api_history import OF_PART, Graph
+
+
+def part_graph(book: PartBook | None, part: str, starts: range) -> Graph:
+    """Return a graph with only uptime and downtime. It is empty without a book, and before the book's period."""
+    empty = replace(build_graph(starts, outcomes=(), latencies=()), source=OF_PART)
+    if book is None or not book.has_requests(part):
+        return empty
+    known_from, _ = book.period
+    unknown = [None for start in starts if start < known_from]
+    graph = with_uptime(empty, book.timeline(part), starts[len(unknown) :])
+    return replace(
+        graph, uptime=[*unknown, *(graph.uptime or ())], downtime_seconds=[*unknown, *(graph.downtime_seconds or ())]
+    )

@@ -1,0 +1,80 @@
+"""Say on an incident's page whose real requests fail, and how (pure)."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from dashboards.console import wording
+from fivenines_core.model.part_wording import plural_label
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.traffic import FailedShare, FailingTraffic
+
+SERVICES_MAX = 50
+PARTS_MAX = 6
+
+
+@dataclass(frozen=True, slots=True)
+class WorstPart:
+    """One of the tenants or routes that an incident names. ``label`` says which of these it is."""
+
+    service: str
+    label: str
+    part: str
+    downtime_seconds: float
+    detail: str
+
+    @property
+    def name(self) -> str:
+        """Its full name, such as ``api/acme``."""
+        return f"{self.service}/{self.part}"
+
+
+def worst_parts(incident: Incident) -> list[WorstPart]:
+    """Return the parts that have lost the most time, or else in the order of the alarm engine."""
+    parts = []
+    for service, traffic in _traffic_by_service(incident):
+        # Counts that are pushed without a ``part`` setting have no page or graph by part.
+        if label := traffic.part_label:
+            for each in traffic.worst_parts:
+                parts.append(WorstPart(service, label, each.name, each.downtime_seconds or 0.0, _detail(each)))
+    return sorted(parts, key=lambda part: -part.downtime_seconds)[:PARTS_MAX]
+
+
+def _detail(part: FailedShare) -> str:
+    text = f"{wording.small_percent(part.share)} of its requests failed"
+    return f"{text}, {wording.whole(part.failures)} in all" if part.failures else text
+
+
+def parts_heading(incident: Incident) -> str:
+    """Return a heading for the :func:`worst_parts`, such as ``Worst of 12 tenants``."""
+    shown = worst_parts(incident)
+    labels = {part.label for part in shown}
+    plural = plural_label(labels.pop()) if len(labels) == 1 else "parts"
+    count = sum(traffic.part_count for _, traffic in _traffic_by_service(incident))
+    return f"Worst of {wording.whole(count)} {plural}" if count > len(shown) else f"Worst {plural}"
+
+
+def commonest_status(incident: Incident, service: str) -> str:
+    """Return the status that most of a service's failed requests had, or "" if it is unknown."""
+    traffic = dict(_traffic_by_service(incident)).get(service)
+    return traffic.status if traffic else ""
+
+
+def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
+    """Yield what the servers and clients of each service have counted."""
+    for service, traffic in _traffic_by_service(incident):
+        whose = f" ({service})" if len(incident.affected) > 1 else ""
+        yield f"Commonest status{whose}", traffic.status
+        yield f"Seen by{whose}", _shares(traffic.sources)
+        yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
+        yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
+        yield f"Zone{whose}", traffic.zone or ""
+        yield f"Version{whose}", traffic.version or ""
+        yield f"Only client{whose}", traffic.lone_client or ""
+
+
+def _traffic_by_service(incident: Incident) -> list[tuple[str, FailingTraffic]]:
+    return [(each.service, each.traffic) for each in incident.affected[:SERVICES_MAX] if each.traffic]
+
+
+def _shares(shares: Iterable[FailedShare]) -> str:
+    return ", ".join(f"{each.name} {wording.small_percent(each.share)}" for each in shares)
