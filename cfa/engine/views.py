@@ -111,10 +111,11 @@ def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Inc
 def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bool:
     """Return whether tables, checks or jobs have an open alert, or any other incident is open as a page.
 
-    Pages about the engine itself do not count.
+    Pages about the engine itself do not count, and neither do standing errors.
     """
     has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
-    if has_failing_tables or evaluator.alerts.groups.state.open or evaluator.jobs.open:
+    has_failing_services = any(each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported())
+    if has_failing_tables or has_failing_services or evaluator.jobs.open:
         return True
     return any(
         incident.state == "open" and incident.severity == "page" and not incident.is_internal

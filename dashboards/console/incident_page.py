@@ -107,7 +107,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         next_steps=_next_steps(incident),
         contacts=tuple(service for service in own if service.runbook or service.owner),
         responses=_responses(incident),
-        traffic=tuple((label, text) for label, text in traffic_findings(incident) if text),
+        traffic=tuple((label, text) for label, text in traffic_findings(incident) if text not in ("", wording.NOTHING)),
         parts_heading=parts_heading(incident),
         parts=tuple(worst_parts(incident)),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
@@ -141,6 +141,10 @@ def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
     """
     ended_at = incident.ended_at or incident.closed_at
     length = (ended_at or now) - incident.started_at
+    if incident.is_about_standing_errors and length > DAY_SECONDS:
+        # Its figures are those of a day, and it may be open for longer than any graph can be.
+        whole_hour = int(ended_at or now) // 3_600 * 3_600
+        return whole_hour - DAY_SECONDS, None if ended_at is None else int(ended_at)
     margin = 2 ** math.ceil(math.log2(max(100.0, length / 4)))
     if now - incident.started_at + margin > RECENT_SECONDS:
         margin = max(margin, 1_800)

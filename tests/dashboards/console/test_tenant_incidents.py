@@ -63,6 +63,7 @@ async def test_standing_errors_change_no_banner_and_are_no_outage(tmp_path):
         assert "no outage, and page nobody" in text_of(page)
         assert "services/api/part?part=acme" in page
         assert "do-acknowledge" not in await readers.page("/")
+        assert (await readers.fetch("/v1/status"))["state"] == "OK"
         assert "1 incident" not in await readers.status()
     assert ReportedIncident.of(ticket).outages_of("api") == []
     assert incident_spans([ticket], "api", range(2**32)) == []
