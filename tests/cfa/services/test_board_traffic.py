@@ -27,13 +27,13 @@ def story():
 
 
 @pytest.mark.slow
-def test_a_failing_tenant_disrupts_its_service_without_being_named(story):
+def test_a_failing_tenant_degrades_its_service_without_being_named(story):
     story.play(55, failing(1.0, part="birch", source="clients"))
     count(story.evaluator, story.second, "birch", 10, vantage=Vantage.CUSTOMER)
     row = rows(story.evaluator)["api"]
     assert (row["state"], row["is_unprobed"]) == ("failing", False)
     assert row["traffic"]["clients"]["bad"] > row["traffic"]["servers"]["bad"] == 0
-    assert (story.states(), story.outages()) == ({"api": "disrupted"}, [("api", 10, None)])
+    assert (story.states(), story.outages()) == ({"api": "degraded"}, [("api", 10, None)])
     assert b"birch" not in msgspec.json.encode(story.summary())
 
     incident = msgspec.json.decode(msgspec.json.encode(story.stored[story.incident_id]), type=Incident)
