@@ -44,7 +44,6 @@ from cfa.features import Features
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
-from cfa.services.ledgers import CombinedLedgers
 from cfa.services.live import LiveUptime
 from cfa.services.unreadable import unwatched_services
 from cfa.state.database import EngineDatabase
@@ -109,9 +108,9 @@ def look_after_engine(
         "rebuild": StatisticsRebuilder(engine, database, ledgers).run,
     }
     if services := engine.evaluator.services_without_usual_shares():
-        from cfa.services.usual_shares import UsualShareReader  # noqa: PLC0415
+        from cfa.engine.usual_shares import UsualShareReader  # noqa: PLC0415
 
-        tasks["usual-shares"] = UsualShareReader(engine, CombinedLedgers(ledgers), services).run
+        tasks["usual-shares"] = UsualShareReader(engine, ledgers, services).run
     return tasks
 
 

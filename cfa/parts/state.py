@@ -1,12 +1,7 @@
 """Decide the state of one part of a service: that of the service's checks, or of the part's own requests (pure)."""
 
-from typing import TYPE_CHECKING
-
 from cfa.engine.evaluator import Evaluator
 from cfa.services.state_rule import STATES, ServiceFacts, StateName
-
-if TYPE_CHECKING:
-    from cfa.detectors.traffic.subjects import Subjects
 
 
 def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requests: bool) -> StateName:
@@ -23,21 +18,6 @@ def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requ
     if fault and STATES.index(fault) > STATES.index(state):
         return fault
     return state
-
-
-def is_counted(evaluator: Evaluator, service: str, part: str) -> bool:
-    """Return whether the detector has seen requests of a part. It knows of them before the ledger is read."""
-    return any(part in subjects.history.columns for subjects in _subjects_of(evaluator, service))
-
-
-def has_own_failure(evaluator: Evaluator, service: str, part: str) -> bool:
-    """Return whether a part has a failure of its own, from which it has not recovered for long enough."""
-    return any(part in subjects.failures for subjects in _subjects_of(evaluator, service))
-
-
-def _subjects_of(evaluator: Evaluator, service: str) -> list["Subjects"]:
-    traffic = evaluator.traffic.state().services.get(service) if evaluator.traffic else None
-    return [source.subjects for source in traffic.sources.values()] if traffic else []
 
 
 def _state_by_checks(evaluator: Evaluator, facts: ServiceFacts) -> StateName:

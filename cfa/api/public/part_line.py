@@ -25,7 +25,7 @@ from cfa.api.public.windows import PageWindows
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
-from cfa.parts.state import has_own_failure, is_counted, part_state
+from cfa.parts.state import part_state
 from cfa.statistics.spans import Span, insert, subtract, union
 from cfa.uptime.book import DOWN_SHARE
 from cfa.uptime.timeline import DowntimeRow, Uptime
@@ -46,7 +46,10 @@ class PartLineBuilder:
         part = part_of(name)
         book = situation.parts_of(self._service)
         facts = situation.board.facts_of(situation.numbers[self._service])
-        self._has_requests = book.has_requests(part) or is_counted(situation.evaluator, self._service, part)
+        detector = situation.evaluator.traffic
+        self._has_own_failure = detector is not None and detector.has_own_failure(self._service, part)
+        # The detector knows of a part before the ledger is read.
+        self._has_requests = book.has_requests(part) or bool(detector and detector.has_counted(self._service, part))
         self._measured = part_state(situation.evaluator, facts, part, has_requests=self._has_requests)
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
@@ -145,8 +148,7 @@ class PartLineBuilder:
         traffic = affected.only_traffic if affected else None
         if traffic is None or not traffic.is_limited_to_parts or self._measured != "ok":
             return True
-        evaluator = self._situation.evaluator
-        return self._was_last_to_fail(incident) or has_own_failure(evaluator, self._service, part_of(self._name))
+        return self._was_last_to_fail(incident) or self._has_own_failure
 
     def _is_unconfirmed(self, incident: Incident, outage: DowntimeRow) -> bool:
         """Return whether this part's outage ended without a recovery. Others in the incident may have ended otherwise."""

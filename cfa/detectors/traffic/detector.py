@@ -114,6 +114,16 @@ class TrafficDetector:
         """Return how the requests of one part fail now, or None if they do not."""
         return fault_of(self._state.services.get(service, ServiceTraffic()), part, self._state.ticked_at)
 
+    def has_counted(self, service: str, part: str) -> bool:
+        """Return whether a source has counted requests of a part."""
+        traffic = self._state.services.get(service, ServiceTraffic())
+        return any(part in source.subjects.history.columns for source in traffic.sources.values())
+
+    def has_own_failure(self, service: str, part: str) -> bool:
+        """Return whether a part has a failure of its own, from which it has not recovered for long enough."""
+        traffic = self._state.services.get(service, ServiceTraffic())
+        return any(part in source.subjects.failures for source in traffic.sources.values())
+
     def pending_outages(self) -> list[RecordedOutage]:
         """Return the failures of all services that go on, but are not on record yet."""
         outages: list[RecordedOutage] = []

@@ -11,10 +11,9 @@ from collections.abc import Sequence
 from cfa.detectors.traffic.past_shares import PastCounts
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS
 from cfa.engine.engine import Engine
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import split
-from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.totals import Totals, merge_totals
 
 logger = logging.getLogger("cfa.engine")
 
@@ -30,9 +29,9 @@ POLL_SECONDS = 0.1
 class UsualShareReader:
     """A background task for some ``services``. If a restart interrupts it, it begins again."""
 
-    def __init__(self, engine: Engine, ledger: LedgerSource, services: Sequence[str]) -> None:
+    def __init__(self, engine: Engine, ledgers: Sequence[CollectorClient], services: Sequence[str]) -> None:
         self._engine = engine
-        self._ledger = ledger
+        self._ledgers = ledgers
         self._services = services
 
     async def run(self) -> None:
@@ -40,7 +39,8 @@ class UsualShareReader:
         counts = PastCounts(self._services, self._engine.config.inventory.renames)
         end = int(self._engine.real_time()) // HALF_HOUR_SECONDS * HALF_HOUR_SECONDS
         handed_over_at = time.monotonic()
-        for since, until in reversed(split(end - LOOK_BACK_SECONDS, end, BLOCK_SECONDS)):
+        for until in range(end, end - LOOK_BACK_SECONDS, -BLOCK_SECONDS):
+            since = until - BLOCK_SECONDS
             if not await asyncio.to_thread(counts.needs, await self._read(since, until)):
                 continue
             for start in reversed(range(since, until, HALF_HOUR_SECONDS)):
@@ -54,7 +54,8 @@ class UsualShareReader:
         has_failed = False
         while True:
             try:
-                return await self._ledger.totals("tables", start, end, "summed")
+                totals = [await ledger.totals("tables", start, end, "summed") for ledger in self._ledgers]
+                return await asyncio.to_thread(merge_totals, totals)
             except FeedUnavailable as error:
                 if not has_failed:
                     logger.info("cannot read the usual shares of failed requests yet: %s", error)

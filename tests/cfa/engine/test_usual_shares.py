@@ -6,7 +6,7 @@ import pytest
 
 from cfa import process
 from cfa.detectors.traffic.report import WHOLE
-from cfa.services import usual_shares
+from cfa.engine import usual_shares
 from cfa.state.database import EngineDatabase
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import Inventory, MonitoredService
