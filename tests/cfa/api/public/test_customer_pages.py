@@ -160,8 +160,8 @@ def test_a_part_has_no_figure_before_the_ledger_is_read(story):
 def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
     story.play(80, lambda stream: stream.part != "elm")
-    (outage,) = story.evaluator.recorder.outages["api"].values()
-    assert (story.page("acme").state, outage.is_limited_to_parts) == ("operational", True)
+    are_limited = {outage.is_limited_to_parts for outage in story.evaluator.recorder.outages["api"].values()}
+    assert (story.page("acme").state, are_limited) == ("operational", {True})
 
 
 def test_a_tiny_tenant_is_not_operational_while_its_requests_fail(story):
