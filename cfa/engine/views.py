@@ -114,7 +114,9 @@ def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bo
     Pages about the engine itself do not count, and neither do standing errors.
     """
     has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
-    has_failing_services = any(each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported())
+    has_failing_services = any(
+        each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported()
+    )
     if has_failing_tables or has_failing_services or evaluator.jobs.open:
         return True
     return any(

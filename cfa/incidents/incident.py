@@ -157,11 +157,6 @@ class Incident(IncidentRecord):
         return self.source is DetectorKind.COUNTERS and self.category == "availability"
 
     @property
-    def is_about_standing_errors(self) -> bool:
-        """True for a service's ticket about errors that do not page (:mod:`cfa.alerts.standing`)."""
-        return any(each.traffic and each.traffic.is_standing for each in self.affected)
-
-    @property
     def is_about_delivery(self) -> bool:
         """True if it is about a destination that accepts no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
         return self.category == "monitoring" and "destination" in self.scope

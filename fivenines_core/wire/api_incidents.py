@@ -68,11 +68,6 @@ class Incident(IncidentRecord):
         return self.blast_radius.operations == ("check",)
 
     @property
-    def is_about_standing_errors(self) -> bool:
-        """True for a service's ticket about errors that do not page. It is no outage."""
-        return any(each.traffic and each.traffic.is_standing for each in self.affected)
-
-    @property
     def may_still_fail(self) -> bool:
         """True if the incident was closed without evidence that the failures have ended, which leaves a next step."""
         return self.state != "open" and bool(self.folded_into or self.next_steps)

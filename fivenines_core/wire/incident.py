@@ -354,6 +354,11 @@ class IncidentRecord:
         return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
 
     @property
+    def is_about_standing_errors(self) -> bool:
+        """True for a service's ticket about errors that do not page. It is no outage."""
+        return any(each.traffic and each.traffic.is_standing for each in self.affected)
+
+    @property
     def is_blip(self) -> bool:
         """True for the record of an outage that ended before it would have paged."""
         return self.closed_reason == "blip"

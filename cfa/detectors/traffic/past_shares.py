@@ -22,6 +22,8 @@ from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import TrafficSource
 
+MIN_OUTAGE_SHARE = 0.03
+"""Older releases recorded even the errors that are always there as an outage. Milder ones are taken for those."""
 _SOURCES: dict[Vantage, TrafficSource] = {Vantage.SERVER: "servers", Vantage.CUSTOMER: "clients"}
 _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
@@ -45,10 +47,10 @@ class PastCounts:
             self._sources[service][source].add(start, by_part)
 
     def usual_shares(self, service: str, outages: Sequence[RecordedOutage]) -> dict[TrafficSource, UsualShares]:
-        """Return a service's usual shares, without the half hours of those of its ``outages`` that are over."""
-        ended = [outage for outage in outages if not outage.is_ongoing and not outage.is_blip]
+        """Return a service's usual shares, without the half hours of its ``outages``."""
+        lasting = [outage for outage in outages if not outage.is_blip]
         return {
-            source: half_hours.usual_shares([outage for outage in ended if outage.source in (source, "checks")])
+            source: half_hours.usual_shares([outage for outage in lasting if outage.source in (source, "checks")])
             for source, half_hours in self._sources[service].items()
         }
 
@@ -112,6 +114,7 @@ class _HalfHours:
 
 def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[RecordedOutage]) -> Array:
     def touched_by(stretches: Sequence[Stretch]) -> Array:
+        stretches = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
         if not stretches:
             return np.zeros(len(starts), bool)
         return (starts < stretches[-1].end) & (stretches[0].start < starts + HALF_HOUR_SECONDS)

@@ -136,8 +136,9 @@ class Search:
         tick = self._tick
         limit = float(candidate.limits[window])
         failure = Failure(found_at=tick.at, limit=limit, sample_seconds=tick.sample_seconds)
-        # The rule is applied at each tick, so a failure that meets it only now is not much older than the window.
-        oldest = self._end - WINDOWS[window].seconds - 2 * (TICK_SECONDS + tick.sample_seconds)
+        # The failure did not meet the rule before the new counts, so it is not much more than a window older than they.
+        judged_until = min(self._end - TICK_SECONDS, tick.arrived.since.min())
+        oldest = judged_until - WINDOWS[window].seconds - TICK_SECONDS - tick.sample_seconds
         date(failure, self._counts_of(candidate.subject).tallies(oldest), candidate.of_others)
         _, failed_by = failure.counted.last_failing
         if failed_by >= tick.arrived.until[0]:
