@@ -34,8 +34,8 @@ def usual(half_hours, *outages):
     return counts.usual_shares("api", outages)["servers"]
 
 
-def outage(half_hours, *parts, **fields):
-    stretches = (Stretch(0, 1800 * half_hours, 1.0),)
+def outage(half_hours, *parts, share=1.0, **fields):
+    stretches = (Stretch(0, 1800 * half_hours, share),)
     fields |= {"parts": dict.fromkeys(parts, stretches), "is_limited_to_parts": bool(parts)}
     return RecordedOutage(id="o", service="api", started_at=0, stretches=stretches, source="servers", **fields)
 
@@ -50,13 +50,14 @@ def test_only_the_last_48_half_hours_count():
 
 
 @pytest.mark.parametrize("parts", [(), ("acme",)])
-def test_an_outage_that_is_over_is_not_usual(parts):
-    shares = usual([{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts))
+@pytest.mark.parametrize("is_ongoing", [False, True])
+def test_an_outage_is_not_usual(parts, is_ongoing):
+    shares = usual([{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts, is_ongoing=is_ongoing))
     assert (shares.of("acme"), shares.of(WHOLE)) == (0, 0)
 
 
 def test_errors_that_an_older_release_still_records_as_an_outage_are_usual():
-    assert usual([{"acme": 20}] * 5, outage(5, is_ongoing=True)).of(WHOLE) == pytest.approx(0.02, rel=0.01)
+    assert usual([{"acme": 20}] * 5, outage(5, share=0.02, is_ongoing=True)).of(WHOLE) == pytest.approx(0.02, rel=0.01)
 
 
 def test_a_part_that_has_always_failed_keeps_its_outages():
