@@ -57,11 +57,11 @@ def test_a_destination_is_reached_by_the_rules_of_the_alarm_engine(cfa, warns):
         (["cart", "pay"], ["gone", "shop-pay"], False),
         (["cart", "pay"], ["*"], False),
         (["cart", "pay"], ["gone"], True),
-        (["pay"], ["shop-pay"], True),
-        (["pay"], ["*"], True),
+        (["pay"], ["shop-pay"], False),
+        (["pay"], ["*"], False),
     ],
 )
-def test_a_route_by_endpoint_needs_one_of_several_checks(paths, endpoints, warns):
+def test_a_route_by_endpoint_must_name_a_check(paths, endpoints, warns):
     services = {"shop": [f"https://shop.example/{path}" for path in paths]}
     routes = [TO_A, {"to": ["b"], "scope": {"endpoint": endpoints}}]
     warnings = warnings_of(services=services, cfa={"destinations": [hook("a"), hook("b")], "routes": routes})
