@@ -8,7 +8,7 @@ from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
 from cfa.statistics.spans import Stretch, clip, length, worst_of
-from cfa.uptime.charged_once import Measurement, charged_once
+from cfa.uptime.charged_once import Measurement, downtime_seconds
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
@@ -90,9 +90,7 @@ def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: Up
     if alert.incident_id is not None:
         recorded = recorder.outages_in(alert.service, alert.incident_id, since=alert.first_began_at)
         measurements += [outage.measurement for outage in recorded]
-    watched = [recorder.watched.while_watched(alert.service, each) for each in measurements]
-    stretches = [stretch for charged in charged_once(watched) for stretch in charged]
-    return sum(piece.seconds for _, piece in worst_of(stretches))
+    return downtime_seconds([recorder.watched.while_watched(alert.service, each) for each in measurements])
 
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:

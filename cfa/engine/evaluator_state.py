@@ -221,7 +221,12 @@ class EvaluatorState:
         recorder = self.recorder
         runs = {name: job.state.tally for name, job in self.jobs.jobs.items()}
         record = UptimeRecord(
-            since=since, watched=recorder.watched, outages=recorder.outages, windows=windows, job_runs=runs
+            since=since,
+            watched=recorder.watched,
+            outages=recorder.outages,
+            windows=windows,
+            job_runs=runs,
+            parts_counted_until=self.traffic.parts_counted_until() if self.traffic else {},
         )
         # As scattered failures, those of an outage that has yet to page would show in the minutes before it began.
         of_traffic = self.traffic.pending_outages() if self.traffic else []

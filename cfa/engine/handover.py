@@ -34,8 +34,13 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
 
 def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
     """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
-    for service, since, until in state.require_traffic().ingest(entry, at):
+    for service, since, until, has_late_failures in state.require_traffic().ingest(entry, at):
         state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
+        if has_late_failures:
+            state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)
+    for reading in entry.readings:
+        if reading.failures:
+            state.faults.run(f"service {reading.series.table}", state.recorder.record_refusals, reading)
 
 
 def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:

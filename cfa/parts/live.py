@@ -94,7 +94,7 @@ class LiveParts:
     async def _compute(self) -> Ranking:
         ledger = await self._uptime.read_ledger()
         book = self._uptime.book()
-        counts = await read_part_counts(ledger, book.inventory, [self._service], book.at - BUDGET_SECONDS, book.at)
+        counts = await read_part_counts(ledger, book, [self._service], book.at - BUDGET_SECONDS, book.at)
         parts = self.book(counts)
         lines = []
         paused_at = time.monotonic()

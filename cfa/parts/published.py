@@ -85,12 +85,12 @@ class PublishedCounts:
         until = (book.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
             settled = PartCounts(set(map(owner_of, self._parts)), book.inventory.renames, only=self._parts)
-            await add_part_counts(settled, ledger, book.inventory, book.record.since, until)
+            await add_part_counts(settled, ledger, book, book.record.since, until)
             self._settled = _Settled(until, exclusions, settled)
 
         started_at = time.monotonic()
         counts = self._settled.counts.copy()
-        await add_part_counts(counts, ledger, book.inventory, until, book.at)
+        await add_part_counts(counts, ledger, book, until, book.at)
         self._counts = counts
         self._read_at = time.monotonic()
         return self._read_at - started_at

@@ -158,6 +158,12 @@ class LiveUptime:
         looks_back = basis.has_counted_services and time.monotonic() - self._looked_back_at >= LOOK_BACK_EVERY_SECONDS
         if looks_back:
             already_read = clip(already_read, start, end - LOOK_BACK_SECONDS)
+        # A late count changes intervals that had seemed final.
+        read_until = max((until for _, until in already_read), default=start)
+        for spans in book.record.watched.late.values():
+            for since, until in spans:
+                if until > read_until:
+                    already_read = clip(already_read, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]

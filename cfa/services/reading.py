@@ -74,7 +74,7 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
         if any(failing):
             by_check = await ledger.totals("checks", since, until, "large")
             # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
-            book.shares.add_checks(by_check, failing, book.unexplained_share)
+            book.shares.add_checks(by_check, failing, book.unexplained_share, book.refused_times)
 
 
 async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:

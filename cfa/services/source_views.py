@@ -61,4 +61,4 @@ def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeS
 
 def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:
     outages = evaluator.traffic.pending_outages() if evaluator.traffic else []
-    return {outage.source: outage.started_at for outage in outages if outage.service == service}
+    return {outage.source: outage.started_at for outage in outages if outage.service == service and outage.is_ongoing}

@@ -1,6 +1,7 @@
 """Arithmetic on spans of time (pure). Except where stated, a list of spans is in order and has no overlaps."""
 
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from heapq import heappop, heappush
 from itertools import pairwise
@@ -85,6 +86,29 @@ def seconds_between(stretches: Sequence[Stretch], start: float, end: float) -> f
     """Return the downtime between ``start`` and ``end``."""
     inside = stretches[bisect_right(stretches, start, key=_END) : bisect_left(stretches, end, key=_START)]
     return sum((min(each.end, end) - max(each.start, start)) * each.share for each in inside)
+
+
+def stretches_between(stretches: Sequence[Stretch], start: float, end: float) -> list[Stretch]:
+    """Return the pieces of the stretches between ``start`` and ``end``."""
+    if end <= start:
+        return []
+    inside = stretches[bisect_right(stretches, start, key=_END) : bisect_left(stretches, end, key=_START)]
+    return [Stretch(max(each.start, start), min(each.end, end), each.share) for each in inside]
+
+
+def added_up(stretches: Iterable[Stretch]) -> list[Stretch]:
+    """Add the shares of stretches, in any order, that are about different requests."""
+    changes: defaultdict[float, float] = defaultdict(float)
+    for start, end, share in stretches:
+        changes[start] += share
+        changes[end] -= share
+    sums = []
+    share = 0.0
+    for start, end in pairwise(sorted(changes)):
+        share += changes[start]
+        if rounded := round(share, 12):  # rounding removes floating-point noise
+            sums.append(Stretch(start, end, min(1.0, rounded)))
+    return sums
 
 
 def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:

@@ -26,7 +26,8 @@ from cfa.uptime.run_tally import RunTally
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 DOWN_SHARE = 0.5
@@ -47,6 +48,8 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     outages: dict[str, dict[str, RecordedOutage]] = {}
     windows: Sequence[PlannedWork] = ()
     job_runs: dict[str, RunTally] = {}
+    parts_counted_until: dict[str, float] = {}
+    """By service, the time after which the running engine still expects counts by part."""
 
     def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
         """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""
@@ -97,6 +100,15 @@ class UptimeBook:
         remaining_minutes = (upgraded_at, interval_end)
         self._never_estimated = union([*self._running, remaining_minutes])
         """The times for which the ledger's counts of checks are not used."""
+
+    @property
+    def revised_at(self) -> float:
+        """The time from which today's rules apply to the ledger's counts. Without any record, they always do."""
+        watched = self.record.watched
+        if watched.revised_at is not None:
+            return watched.revised_at
+        is_of_older_release = watched.running or watched.traffic
+        return inf if is_of_older_release else NEVER
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
@@ -166,6 +178,9 @@ class UptimeBook:
             requests=requests,
             traffic_time=self._traffic_time(service, intervals_with_counts),
             excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
+            all_outages=self._outages(service),
+            late_time=union(span for name in names for span in self.record.watched.late.get(name, ())),
+            revised_at=self.revised_at,
             repeated_time=self.record.watched.repeated,
             lone_client_time=self._lone_client_times(service),
         )
@@ -209,7 +224,7 @@ class UptimeBook:
         names = self.inventory.renames.all_names(service)
         recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
         # A single second is the trace of a pushed count that did not say what time it covers.
-        recorded_intervals = union(_whole_intervals(since, until) for since, until in recorded if until - since > 1)
+        recorded_intervals = union(whole_intervals(since, until) for since, until in recorded if until - since > 1)
         unrecorded = subtract(intervals_with_counts, recorded_intervals)
         return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
 
@@ -241,6 +256,12 @@ class UptimeBook:
         return clip(union(down), start, end)
 
     # --- For reading the ledger ---
+
+    def refused_times(self, service: str, route: str) -> list[Span]:
+        """Return the intervals in which the failed probes of a route were no failures to its servers."""
+        refused = self.record.watched.refused_probes
+        names = self.inventory.renames.all_names(service)
+        return union(span for name in names for span in refused.get(name, {}).get(route, ()))
 
     def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
         """Return the share that failed in the part of an interval in which the engine was not running.
@@ -277,7 +298,7 @@ class UptimeBook:
             running.append((saved_at, saved_at + SNAPSHOT_REST_SECONDS))
         record_began_at = watched.estimated_until
         running = clip(union(running), record_began_at, inf)
-        recorded_intervals = union(_whole_intervals(since, until) for since, until in running)
+        recorded_intervals = union(whole_intervals(since, until) for since, until in running)
         # The interval in which the record began also has earlier results, so it counts as unrecorded.
         first_whole_interval = interval_of(record_began_at) + INTERVAL_SECONDS
         return subtract([(start, end)], clip(recorded_intervals, first_whole_interval, inf))
@@ -285,8 +306,3 @@ class UptimeBook:
 
 def _is_of_lone_client(outage: RecordedOutage) -> bool:
     return outage.source == "clients" and {stretch.share for stretch in outage.stretches} == {0}
-
-
-def _whole_intervals(since: float, until: float) -> Span:
-    """Widen a span to the borders of the ledger's intervals."""
-    return interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS

@@ -11,7 +11,7 @@ from math import ceil, sqrt
 from typing import NamedTuple
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.statistics.spans import Span, Stretch, clip, seconds_between, subtract, union, worst_of
+from cfa.statistics.spans import Span, Stretch, added_up, clip, seconds_between, subtract, union, worst_of
 
 COMPARED_SECONDS = 300.0
 SHORT_BLIP_SECONDS = 10.0
@@ -29,6 +29,8 @@ class Measurement(NamedTuple):
     is_of_checks: bool
     probe_seconds: float = 0.0
     """The downtime for which each failed probe stands, if only some probes failed."""
+    adds_to: str | None = None
+    """Measurements that have the same source here are about different requests, and add up."""
 
     def within(self, spans: Sequence[Span]) -> "Measurement":
         """Return the part of it that lies in these times."""
@@ -59,9 +61,17 @@ def charged_once(measurements: Sequence[Measurement]) -> list[Sequence[Stretch]]
     return [_outside(each.stretches, by_counts if each.is_of_checks else by_probes) for each in measurements]
 
 
-def _worst(measurements: Iterable[Measurement]) -> list[Stretch]:
-    stretches = [stretch for each in measurements for stretch in each.stretches if stretch.share]
+def _worst(measurements: Sequence[Measurement]) -> list[Stretch]:
+    stretches = [stretch for each in measurements if not each.adds_to for stretch in each.stretches if stretch.share]
+    for source in sorted({each.adds_to for each in measurements if each.adds_to}):
+        stretches += added_up(stretch for each in measurements if each.adds_to == source for stretch in each.stretches)
     return [piece for _, piece in worst_of(stretches)]
+
+
+def downtime_seconds(measurements: Sequence[Measurement]) -> float:
+    """Return the downtime that several measurements amount to."""
+    charged = zip(measurements, charged_once(measurements), strict=True)
+    return sum(piece.seconds for piece in _worst([each._replace(stretches=stretches) for each, stretches in charged]))
 
 
 def _surely_down(checks: Measurement) -> list[Span]:

@@ -11,11 +11,14 @@ from math import inf
 from typing import Literal, NamedTuple
 
 from cfa.statistics.spans import Span, Stretch, clip, seconds_between, subtract
+from cfa.uptime.beside_outages import flagged_outside, standing_errors, uncounted, without_counted
 from cfa.uptime.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
-from cfa.uptime.ledger.estimate import CLIENTS
-from cfa.uptime.ledger.interval_shares import IntervalShares, worst_shares
+from cfa.uptime.excluded_parts import with_excluded_parts_apart
+from cfa.uptime.late_counts import LATE_SUMMARY, as_counted, split_off_late
+from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
+from cfa.uptime.ledger.interval_shares import IntervalShares, at_most, worst_shares
 from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
@@ -24,12 +27,13 @@ from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded,
 class LedgerDowntime(NamedTuple):
     """Downtime that is known only by five-minute intervals: all of it, and what lies outside planned work.
 
-    It is ``estimated`` from failed probes, or ``counted`` from scattered failed requests.
+    It is ``estimated`` from failed probes or late counts, or ``counted`` from scattered failed requests.
     """
 
     kind: Literal["estimated", "counted"]
     total: IntervalShares
     unplanned: IntervalShares
+    summary: str = ""
 
 
 class Charges(NamedTuple):
@@ -50,22 +54,25 @@ def charge(evidence: UptimeEvidence) -> Charges:
     # 1. A part's measured downtime replaces an inferred one, unless that is over 1.5 times as much.
     #    The servers measured 60 s for acme. 80 s inferred from the clients' outage are dropped; 100 s would stay.
     inferred = [each for each in evidence.inferred_outages if not _is_measured(each, evidence.outages)]
-    outages = [*evidence.outages, *inferred]
 
-    # 2. An outage counts only while its own kind of source, checks or traffic, had results.
+    # 2. A tenant with planned work is taken out of the outages of everybody, so that step 5 can excuse it.
+    #    All are down 0–100, and a quarter of the failed requests are acme's. Work on acme then leaves 75 s.
+    outages = list(with_excluded_parts_apart([*evidence.outages, *inferred], evidence))
+
+    # 3. An outage counts only while its own kind of source, checks or traffic, had results.
     #    Checks are down 0–100, but no canary ran 40–70. That leaves 70 s, even if the servers were read throughout.
     measurements = _while_watched(outages, evidence)
 
-    # 3. Single failed probes and failed requests measure the same partial failure, so only one of the two counts.
+    # 4. Single failed probes and failed requests measure the same partial failure, so only one of the two counts.
     #    Servers have 0–300 at 0.1, and 30 single probes of a second each fail. That is 30 s, and not 57 s.
     downtime = charged_once(measurements)
 
-    # 4. Downtime within planned work is set apart, and does not count against the uptime.
+    # 5. Downtime within planned work is set apart, and does not count against the uptime.
     #    Down 0–100, with work planned for 0–60: 60 s are planned, and 40 s count.
     pieces = split_at_planned_work(outages, downtime, evidence)
 
-    # 5. At each moment, only the highest share of any source counts.
-    #    Checks have 0–60 at 1, servers 0–100 at 0.5, and clients 0–120 at 0.25. That is 60 + 20 + 5 = 85 s.
+    # 6. At each moment, the failures of one source add up, and only the worst source counts.
+    #    Checks have 0–60 at 1, servers two tenants 0–100 at 0.25, and clients 0–120 at 0.25: 60 + 20 + 5 = 85 s.
     pieces = worst_at_each_moment(pieces)
 
     # --- Estimated downtime: the ledger's failed probes, for the times in which no checks were recorded ---
@@ -74,62 +81,94 @@ def charge(evidence: UptimeEvidence) -> Charges:
     planned_time = evidence.wholly_planned_time
     estimated = evidence.estimated
     if estimated.failures.size:
-        # 6. What servers and clients have recorded for the same time is taken off.
+        # 7. What servers and clients have recorded for the same time is taken off.
         #    The probes of 0–300 amount to 90 s, and the servers have recorded 60 s. The estimate adds 30 s.
         estimated = less_charged(estimated, _traffic_downtime(pieces, estimated.watched))
 
-        # 7. Planned work is blamed first.
+        # 8. Planned work is blamed first.
         #    The probes of 0–300 amount to 150 s, and work was planned for 0–120. Then 30 s count.
         from_ledger.append(LedgerDowntime("estimated", estimated, unplanned=estimated.outside(planned_time)))
 
-    # --- Scattered failures: the ledger's failed requests, as far as nothing above accounts for them ---
+    if any(counts.failures.size for counts in evidence.requests.values()):
+        from_ledger += _charge_scattered(evidence, outages, pieces, estimated.stretches([(-inf, inf)]))
+    return Charges(outages, pieces, from_ledger)
 
-    # An interval starts out with its failed share of its watched seconds. With fewer than 30 requests, it is taken to
-    # have had 30. So 30 failures in 1,000 requests are 9 s, and the failure of the only request is 10 s.
+
+def _charge_scattered(
+    evidence: UptimeEvidence, outages: Sequence[RecordedOutage], pieces: Sequence[Piece], estimated: Sequence[Stretch]
+) -> list[LedgerDowntime]:
+    """Go on with the ledger's failed requests, as far as the ``pieces`` and the ``estimated`` downtime leave any.
+
+    An interval starts out with its failed share of its watched seconds. With fewer than 30 requests, it is taken to
+    have had 30. So 30 failures in 1,000 requests are 9 s, and the failure of the only request is 10 s.
+    """
     watched = evidence.traffic_time
-    of_each_source = []
-    for source, counts in evidence.requests.items():
-        # 8. Failures that are excluded for only a zone or a part are taken off, in proportion to the excluded time.
-        #    0–300 has 30 s, of which 15 s are in a zone that is excluded for 0–60. That leaves 30 − 15 ÷ 5 = 27 s.
-        failures = without_excluded(counts.failures, counts.flagged, watched, evidence.excluded_time, planned_time)
+    planned_time = evidence.wholly_planned_time
+    planned_ids = {piece.outage.id for piece in pieces if piece.is_planned}
+    # What only a balancer saw is in no tenant's counts.
+    in_ledger = [piece for piece in pieces if piece.outage.estimate != "unexplained"]
+    retried = [piece for piece in in_ledger if not _is_short_blip(piece.outage)]
+    charged = [*(piece.stretch for piece in in_ledger), *estimated]
 
-        # 9. A small client that fails alone is no downtime. It may have made a tenth of a service's requests, and all
-        #    of a part's. If the clients count 15 % at such a time, the service is left with 5 %, or 15 s.
+    of_each_source = []
+    upper_limits = []
+    lower_limits = []
+    for source, counts in evidence.requests.items():
+        counted = [outage for outage in outages if outage.failed and outage.source == TRAFFIC_SOURCES[source]]
+
+        # 9. Failures that are excluded for only a zone or a part are taken off, in proportion to the excluded time.
+        #    0–300 has 30 s, of which 15 s are in a zone that is excluded for 0–60. That leaves 30 − 15 ÷ 5 = 27 s.
+        flagged = flagged_outside([outage for outage in counted if outage.id in planned_ids], counts)
+        failures = without_excluded(counts.failures, flagged, watched, evidence.excluded_time, planned_time)
+
+        # 10. A small client that fails alone is no downtime. It may have made a tenth of a service's requests, and all
+        #     of a part's. If the clients count 15 % at such a time, the service is left with 5 %, or 15 s.
         if source in CLIENTS:
             failures = without_lone_client(failures, evidence.lone_client_time, watched, evidence.lone_client_share)
-        of_each_source.append(failures)
-
-    if any(failures.size for failures in of_each_source):
-        # 10. In each interval, only the worse of servers and clients counts. Of 3 s and 6 s, that is 6 s.
-        scattered = IntervalShares(watched, worst_shares(of_each_source))
 
         # 11. If the clock is set back, an open outage moves with it, but the ledger's counts of it stay.
         #     Down 900–960, and then the clock is set to 60. The outage is now 0–60, and 900–1200 adds nothing.
-        scattered = without_explained(scattered, as_first_dated(outages, evidence.repeated_time))
+        own = without_explained(IntervalShares(watched, failures), as_first_dated(outages, evidence.repeated_time))
 
-        # 12. Callers retry, and counts come late. So an interval within a minute of an outage adds nothing, unless it
-        #     has over 20 times the downtime of such outages, planned or not. A blip of under ten seconds is none.
-        #     Down 100–110, and 0–300 has 150 s: only the 10 s count.
-        of_outages = [piece.stretch for piece in pieces if not _is_short_blip(piece.outage)]
-        of_outages += estimated.stretches([(-inf, inf)])
-        scattered = without_explained(scattered, of_outages)
+        # 12. Errors that are there before and after an outage count beside it, whatever the next steps take off.
+        #     Down 400–460, and a tenth fails in 0–300 and in 600–900. Then 300–600 adds at least a tenth of 240 s.
+        lower_limits.append(standing_errors(own, charged, since=evidence.revised_at))
 
-        # 13. From the intervals that remain, the downtime that is charged already is taken off.
-        #     Down 100–110, and 0–300 has 240 s: the interval adds 230 s.
-        of_blips = [piece.stretch for piece in pieces if _is_short_blip(piece.outage)]
-        scattered = less_charged(scattered, [*of_outages, *of_blips])
+        # 13. Callers retry. So if this source has no record of an outage, an interval within a minute of it adds
+        #     nothing, unless it has over 20 times the downtime, planned or not. A blip of under ten seconds is none.
+        #     Checks are down 100–110, and 0–300 has 150 s: only the 10 s count.
+        own = without_explained(own, [*uncounted(retried, counted), *estimated])
+        of_each_source.append(own.failures)
 
-        # 14. Planned work excuses scattered failures in proportion to its time.
-        #     0–300 has 30 s, and work was planned for 0–60. Then 24 s count.
-        unplanned = IntervalShares(subtract(watched, planned_time), scattered.failures)
-        from_ledger.append(LedgerDowntime("counted", scattered, unplanned))
+        # 14. If it has a record, the interval adds at most the failed share of its other requests, for its other time.
+        #     Down 100–160 with 6,000 failures, and 240 of the other 2,400 requests fail. That is a tenth of 240 s.
+        upper_limits.append(without_counted(own, counted, counts))
 
-    return Charges(outages, pieces, from_ledger)
+    # 15. In each interval, only the worse of servers and clients counts. Of 3 s and 6 s, that is 6 s.
+    scattered = IntervalShares(watched, worst_shares(of_each_source))
+
+    # 16. The downtime that is charged already is taken off, within the limits of steps 12 and 14.
+    #     Checks are down 100–110, and 0–300 has 240 s: the interval adds 230 s.
+    failures = less_charged(scattered, as_counted(charged, evidence.late_time)).failures
+    failures = at_most(failures, worst_shares(upper_limits))
+    failures = worst_shares([failures, *lower_limits])
+
+    # 17. The failures of a late count are listed as an estimate.
+    #     Nothing could be read in 0–600, and then all requests turn out to have failed. That is one row of 600 s.
+    timely, late = split_off_late(failures, evidence.late_time)
+
+    # 18. Planned work excuses these failures in proportion to its time.
+    #     0–300 has 30 s, and work was planned for 0–60. Then 24 s count.
+    unplanned = subtract(watched, planned_time)
+    return [
+        LedgerDowntime("counted", IntervalShares(watched, timely), IntervalShares(unplanned, timely)),
+        LedgerDowntime("estimated", IntervalShares(watched, late), IntervalShares(unplanned, late), LATE_SUMMARY),
+    ]
 
 
 def _is_measured(inferred: RecordedOutage, outages: Sequence[RecordedOutage]) -> bool:
     """Return whether the other source of traffic has named the part for the same fault, and so has better times."""
-    named = [outage for outage in outages if outage.source != "checks"]
+    named = [outage for outage in outages if outage.source != "checks" and not outage.estimate]
     measured_seconds = sum(seconds_between(each.stretches, inferred.started_at, inferred.ended_at) for each in named)
     inferred_seconds = sum(stretch.seconds for stretch in inferred.stretches)
     return inferred_seconds <= SAME_FAULT_FACTOR * measured_seconds

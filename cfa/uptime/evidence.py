@@ -9,6 +9,7 @@ from cfa.uptime.ledger.estimate import SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.wire.marks import NEVER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -18,6 +19,8 @@ class UptimeEvidence:
     service: str
     outages: Sequence[RecordedOutage] = ()
     """Each source's own record of each outage."""
+    all_outages: Sequence[RecordedOutage] = ()
+    """The same, with the sources that do not count. They may still know whose requests have failed."""
     inferred_outages: Sequence[RecordedOutage] = ()
     """For a part, what it is taken to have had of the outages that do not name it (:mod:`cfa.uptime.part_outages`)."""
     planned: Sequence[PlannedWork] = ()
@@ -34,6 +37,10 @@ class UptimeEvidence:
     """The times of the ledger's exclusions."""
     repeated_time: Sequence[Span] = ()
     """The times that passed twice, because the clock was set back."""
+    late_time: Sequence[Span] = ()
+    """The times whose failed requests were counted only afterwards."""
+    revised_at: float = NEVER
+    """Before this upgrade, neither standing errors beside an outage nor dead parts were charged."""
     lone_client_time: Sequence[Span] = ()
     lone_client_share: float = LONE_CLIENT_SHARE
     """The times in which a lone client failed, and the largest share of these requests that it can have made."""

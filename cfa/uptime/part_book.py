@@ -13,12 +13,16 @@ from msgspec import structs
 from cfa.incidents.silence import matches
 from cfa.statistics.spans import Span, seconds_between
 from cfa.uptime.book import UptimeBook
+from cfa.uptime.dead_parts import dead_outages
+from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts, PartRequests
 from cfa.uptime.part_outages import TrafficOutages
 from cfa.uptime.planned import PlannedWork
+from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
+from cfa.uptime.unexplained import active_time, on_top_of, unexplained_outages
 from fivenines_core.model.inventory import Inventory
 
 
@@ -64,6 +68,7 @@ class PartBook:
         near = [outage for outage in evidence.outages if since <= outage.ended_at and outage.started_at <= until]
         self._of_traffic = TrafficOutages([each for each in near if each.source != "checks"], evidence.requests)
         self._shared = replace(evidence, outages=[each for each in near if each.source == "checks"])
+        self._unexplained = list(unexplained_outages(book, service, period))
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period. An outage may name one before the ledger is read."""
@@ -79,20 +84,37 @@ class PartBook:
         return any(seconds_between(outage.parts[part], *self.period) for outage in outages)
 
     def timeline(self, part: str) -> Timeline:
-        """Return a part's timeline, which is valid within the period. Without requests, it is that of the checks."""
+        """Return a part's timeline, which is valid within the period."""
         counted = self._counts.requests_of(self._settings.name, part)
         requests = {source: own for source, own in counted.items() if TRAFFIC_SOURCES[source] in self._sources}
         has_requests = bool(requests) or self._is_named(part)
+        if not self.has_requests(part) and not self._have_checks_failed():
+            return Timeline(UptimeEvidence(service=self._settings.name))  # its name may be misspelt
+        measured = self._of_traffic.measured_for(part)
+        inferred = self._of_traffic.inferred_for(part, requests)
+        dead = list(dead_outages(requests, measured, self._shared))
+        unexplained = [on_top_of([*measured, *inferred, *dead], outage) for outage in self._unexplained_for(part)]
         evidence = replace(
             self._shared,
-            outages=[*self._shared.outages, *self._of_traffic.measured_for(part)],
-            inferred_outages=self._of_traffic.inferred_for(part, requests),
+            outages=[*self._shared.outages, *measured, *dead, *unexplained],
+            inferred_outages=inferred,
             planned=list(self._planned_work_of(part)),
             requests={source: own.shares() for source, own in requests.items() if own.starts.size},
-            traffic_time=self._shared.traffic_time if has_requests else (),
+            traffic_time=self._shared.traffic_time if has_requests or unexplained else (),
             lone_client_share=1.0,  # a small client may make all the requests of one tenant
         )
         return Timeline(evidence)
+
+    def _have_checks_failed(self) -> bool:
+        outages = (outage for outage in self._shared.outages if not outage.is_blip)
+        is_recorded = any(seconds_between(outage.stretches, *self.period) for outage in outages)
+        return is_recorded or self._shared.estimated.seconds_in([self.period]) > 0
+
+    def _unexplained_for(self, part: str) -> Iterator[RecordedOutage]:
+        for outage in self._unexplained:
+            since, _ = active_time(outage)
+            if self._counts.was_active(self._settings.name, part, since):
+                yield outage
 
     def _planned_work_of(self, part: str) -> Iterator[PlannedWork]:
         """Yield the work on the service, and that on this part. To a part, work on it is work on the whole."""

@@ -1,10 +1,12 @@
-"""Cut recorded outages into pieces that are planned or unplanned, and do not overlap (pure)."""
+"""Cut recorded outages into pieces that are planned or unplanned, and count no failure twice (pure)."""
 
-from collections.abc import Iterable, Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from cfa.statistics.spans import Span, Stretch, intersect, subtract, union, worst_of
+from cfa.statistics.spans import Span, Stretch, intersect, subtract, union
+from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.record import RecordedOutage
 
@@ -46,21 +48,51 @@ def split_at_planned_work(
 
 
 def worst_at_each_moment(pieces: Sequence[Piece]) -> list[Piece]:
-    """Return the pieces in order, and without overlaps.
+    """Return what counts of the pieces, in order. Those that still overlap have the same start and end, and add up."""
+    kept = []
+    for span, simultaneous in _moments(pieces):
+        unplanned = _worst([piece for piece in simultaneous if not piece.is_planned])
+        planned = [piece for piece in simultaneous if piece.is_planned]
+        # Work on one address does not excuse another's failure at the same time, so only the unplanned piece is kept.
+        # Two tenants' failures are about different requests, and both stay.
+        if unplanned:
+            source = unplanned[0].outage.adds_to
+            planned = [piece for piece in planned if source and piece.outage.adds_to == source]
+        for piece in (*unplanned, *_worst(planned)):
+            kept += piece.cut_to([span])
+    return kept
 
-    Where planned and unplanned pieces overlap, only the unplanned one is kept: work on one address does not excuse
-    another's failure at the same time.
-    """
-    kept = _without_overlaps([piece for piece in pieces if not piece.is_planned])
-    unplanned_spans = [piece.stretch.span for piece in kept]
-    for planned in _without_overlaps([piece for piece in pieces if piece.is_planned]):
-        kept += planned.cut_to(subtract([planned.stretch.span], unplanned_spans))
-    return sorted(kept, key=lambda piece: piece.stretch)
+
+def _moments(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
+    """Yield each time in which the same pieces go on, with those pieces in the order of their starts."""
+    waiting = deque(sorted(pieces, key=lambda piece: piece.stretch.start))
+    begun: list[Piece] = []
+    for start, end in pairwise(sorted({at for piece in pieces for at in piece.stretch.span})):
+        while waiting and waiting[0].stretch.start <= start:
+            begun.append(waiting.popleft())
+        begun = [piece for piece in begun if piece.stretch.end > start]
+        if begun:
+            yield (start, end), begun
 
 
-def _without_overlaps(pieces: Sequence[Piece]) -> list[Piece]:
-    """Cut pieces so that each moment counts once, with the highest share that failed then."""
-    if all(before.stretch.end <= after.stretch.start for before, after in pairwise(pieces)):
-        return list(pieces)
-    worst = worst_of([piece.stretch for piece in pieces])
-    return [pieces[index]._replace(stretch=stretch) for index, stretch in worst]
+def _worst(simultaneous: list[Piece]) -> list[Piece]:
+    """Return the worst single piece, or the pieces of the source whose failures add up to more."""
+    if len(simultaneous) <= 1:
+        return simultaneous
+    views: dict[str | int, list[Piece]] = {}
+    for number, piece in enumerate(simultaneous):
+        views.setdefault(piece.outage.adds_to or number, []).append(piece)
+    worst = max(views.values(), key=_share)
+    share = min(1.0, _share(worst))
+    # A balancer has one record for several tenants' faults. The servers' records put its downtime into the right rows.
+    if not worst[0].outage.knows_parts:
+        by_part = [view for view in views.values() if view[0].outage.failed and view[0].outage.knows_parts]
+        worst = next((view for view in by_part if SAME_FAULT_FACTOR * _share(view) >= share), worst)
+    if _share(worst) == share:
+        return worst
+    factor = share / _share(worst)
+    return [piece._replace(stretch=piece.stretch._replace(share=piece.stretch.share * factor)) for piece in worst]
+
+
+def _share(pieces: Iterable[Piece]) -> float:
+    return sum(piece.stretch.share for piece in pieces)

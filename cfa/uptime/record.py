@@ -5,11 +5,13 @@ A *stretch* is a span of downtime, with the *share* of the service that was down
 """
 
 from math import inf
+from typing import Literal, NamedTuple
 
 import msgspec
 
 from cfa.statistics.spans import Span, Stretch, clip, intersect, union
 from cfa.uptime.charged_once import Measurement
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource
 
@@ -17,12 +19,26 @@ RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
 MEMORY_SECONDS = 91 * 86_400.0
 """Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
+OTHER_SOURCE: dict[EvidenceSource, EvidenceSource] = {"servers": "clients", "clients": "servers"}
+
+
+class FailedRequests(NamedTuple):
+    """So many of an outage's failed ``requests`` are in the ledger's intervals from ``start`` to ``end``."""
+
+    start: Timestamp
+    end: Timestamp
+    requests: float
+
+    @property
+    def is_everything(self) -> bool:
+        """True for several intervals together. They are joined only if their subject has no other failures in them."""
+        return round(self.end - self.start) > INTERVAL_SECONDS
 
 
 class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
-    """The downtime of one alert: an outage, a blip that was too short to page, or a lasting low rate of failures.
+    """The downtime of one failure: an outage, a blip that was too short to page, or a lasting low rate of failures.
 
-    ``scope`` names the check, address or zone to which it was limited, and ``summary`` says how the service failed.
+    ``scope`` names the check, address, zone or part to which it was limited, and ``summary`` says how the service failed.
     ``hosts`` are the canary hosts that saw an outage; they tell whether a loss of the network explains it.
     """
 
@@ -44,11 +60,39 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
     is_limited_to_parts: bool = False
     """True as long as nothing shows that it has hit the parts that it does not name."""
+    failed: tuple[FailedRequests, ...] = ()
+    failed_by_part: dict[str, tuple[FailedRequests, ...]] = {}
+    """The requests behind ``stretches`` and ``parts``. No other record of its source has them.
+
+    Checks have none. Neither have releases up to 86820ba9, which kept one record for all failures of a source.
+    """
+    knows_parts: bool = True
+    """False if its source, such as a balancer, counts all tenants or routes together."""
+    estimate: Literal["dead", "unexplained"] | None = None
+    """Set if it is not stored, but worked out for a part (:mod:`cfa.uptime.dead_parts`, :mod:`cfa.uptime.unexplained`)."""
+
+    @property
+    def seconds(self) -> float:
+        """Its downtime."""
+        return sum(stretch.seconds for stretch in self.stretches)
+
+    @property
+    def adds_to(self) -> EvidenceSource | None:
+        """The source to whose simultaneous outages it adds, because it is about other requests, if there is one."""
+        if self.estimate == "unexplained":
+            return OTHER_SOURCE[self.source]
+        return self.source if self.failed else None
+
+    def overlaps(self, other: "RecordedOutage") -> bool:
+        """Return whether both went on at some moment."""
+        return self.started_at < other.ended_at and other.started_at < self.ended_at
 
     @property
     def measurement(self) -> Measurement:
         """Its downtime, for the comparison with other sources."""
-        return Measurement(self.stretches, is_of_checks=self.source == "checks", probe_seconds=self.probe_seconds)
+        return Measurement(
+            self.stretches, is_of_checks=self.source == "checks", probe_seconds=self.probe_seconds, adds_to=self.adds_to
+        )
 
     @property
     def ended_at(self) -> float:
@@ -77,6 +121,12 @@ class WatchedTime(msgspec.Struct):
 
     :mod:`cfa.uptime.book` estimates the uptime before then from the collector's counts of probes.
     """
+    late: dict[str, list[Span]] = {}
+    """The spans of ``traffic`` whose failed requests were counted only afterwards."""
+    refused_probes: dict[str, dict[str, list[Span]]] = {}
+    """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
+    revised_at: Timestamp | None = None
+    """When a release after 86820ba9 first read any traffic. Earlier counts keep the figures that they had."""
 
     def of_service(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service was watched, by any source."""
@@ -105,6 +155,10 @@ class WatchedTime(msgspec.Struct):
         self.running = clip(self.running, start, end)
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
+        self.late = _clipped(self.late, start, end)
+        self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
+        if self.revised_at is not None:
+            self.revised_at = min(self.revised_at, end)
         self.repeated = [(since, until) for since, until in self.repeated if until > start]
 
 

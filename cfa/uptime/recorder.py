@@ -1,6 +1,7 @@
 """Keep the record up to date while the alarm engine runs (pure)."""
 
 from collections.abc import Iterable
+from http import HTTPStatus
 from math import ceil, floor, inf
 
 import msgspec
@@ -9,9 +10,10 @@ from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.series import CutOff
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import CutOff, Reading
 from fivenines_core.wire.traffic import ALL_SOURCES
 
 
@@ -62,7 +64,24 @@ class UptimeRecorder:
 
     def record_traffic(self, service: str, since: float, until: float) -> None:
         """Count a service as watched in a time in which its servers or clients could be read."""
+        if self.watched.revised_at is None:
+            # After an upgrade, the current interval has counts from before it too.
+            is_upgrade = bool(self.watched.traffic)
+            self.watched.revised_at = interval_of(until) + INTERVAL_SECONDS if is_upgrade else interval_of(since)
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
+
+    def record_late_count(self, service: str, since: float, until: float) -> None:
+        """Note that the failed requests of a time were counted only at its end."""
+        insert(self.watched.late.setdefault(service, []), since, until)
+
+    def record_refusals(self, reading: Reading) -> None:
+        """Note if probes have failed with a status that the servers count as a success. The ledger has no statuses."""
+        service = self._inventory.services.get(reading.series.table)
+        route = service.probed_parts.get(reading.series.endpoint or "") if service else None
+        statuses = [each.status for each in reading.failures if each.status and each.outcome is Outcome.SERVER_FAULT]
+        if route is not None and any(status < HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses):
+            by_route = self.watched.refused_probes.setdefault(reading.series.table, {})
+            insert(by_route.setdefault(route, []), *whole_intervals(reading.at, reading.at + 1))
 
     def _continues(self, span: Span, at: float) -> bool:
         """Return whether a result at ``at`` prolongs a service's span.
@@ -137,7 +156,7 @@ class UptimeRecorder:
         Uptime up to the latest report is estimated from now on. The outages that are still in memory are saved again.
         """
         last_report_at = max((end for _, end in self.watched.running), default=NEVER)
-        self.watched = WatchedTime(estimated_until=last_report_at)
+        self.watched = WatchedTime(estimated_until=last_report_at, revised_at=self.watched.revised_at)
         self._unsaved = self._all_outages()
 
     def retract(self, cut_off: CutOff) -> None:

@@ -7,6 +7,9 @@ from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
+TOGETHER_SECONDS = 30.0
+"""Tenants that begin to fail within this time, as those of one shard do, share a row."""
+
 
 @dataclass(eq=False, slots=True)
 class SameOutage:
@@ -31,6 +34,13 @@ class SameOutage:
         """Return whether a record that began no earlier than the others is another source's view of this outage."""
         if self.incident and later.incident and self.incident != later.incident:
             return False
+        if later.estimate or self.records[0].estimate:
+            return False  # an estimate has a row that says so
+        of_same_source = [record for record in self.records if record.source == later.source]
+        if later.failed and later.knows_parts and of_same_source:
+            return any(_are_one_fault(record, later) for record in of_same_source)
+        if later.failed and any(record.ended_at == later.started_at for record in of_same_source):
+            return True
         # The sources date an outage differently, so their records of a short one need not overlap.
         if later.source not in self.seen_by and later.incident and later.incident == self.incident:
             return later.started_at <= self.ended_at + LATE_SECONDS
@@ -44,10 +54,16 @@ class SameOutage:
         self.incident = self.incident or record.incident
 
 
+def _are_one_fault(earlier: RecordedOutage, later: RecordedOutage) -> bool:
+    """Return whether two records of one source began together, or one continues the other, as at an upgrade."""
+    began_together = later.started_at - earlier.started_at <= TOGETHER_SECONDS and later.overlaps(earlier)
+    is_same_subject = earlier.scope.get("table") in (None, later.scope.get("table"))
+    return began_together or (is_same_subject and earlier.ended_at == later.started_at)
+
+
 def _weight(record: RecordedOutage) -> float:
     """Return a record's downtime. That of checks counts double, because only they say how the service failed."""
-    seconds = sum(piece.seconds for piece in record.stretches)
-    return 2 * seconds if record.source == "checks" else seconds
+    return 2 * record.seconds if record.source == "checks" else record.seconds
 
 
 def same_outages(records: Iterable[RecordedOutage]) -> dict[str, SameOutage]:
@@ -55,6 +71,8 @@ def same_outages(records: Iterable[RecordedOutage]) -> dict[str, SameOutage]:
     by_id = {}
     recent: list[SameOutage] = []
     for record in sorted(records, key=lambda each: each.started_at):
+        if record.source != "checks" and not record.stretches:
+            continue  # its failed requests turned out to be those of single parts
         recent = [outage for outage in recent if record.started_at <= outage.ended_at + LATE_SECONDS]
         outage = next((outage for outage in reversed(recent) if outage.includes(record)), None)
         if outage:

@@ -16,10 +16,12 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.pieces import Piece
 from cfa.uptime.same_outage import SameOutage, same_outages
 from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.formatting import failed_percent
 from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
+RowKind = Literal["outage", "blip", "estimated", "counted"]
 Verdict = Literal["met", "missed", "not_enough_watched"]
 
 
@@ -30,7 +32,7 @@ class Uptime:
     The uptime, the downtime and the remaining budget are None if the service was not watched in the period.
     ``downtime_allowed_seconds`` is for the whole period, and ``downtime_budget_remaining`` is the fraction of it left.
     ``planned_seconds`` is the length of planned work, and ``planned_downtime_seconds`` the downtime that it excuses.
-    ``uptime_estimated`` means that a part of the period has no record of outages.
+    ``uptime_estimated`` means that a part of the period has no record of outages, or has downtime that is an estimate.
     """
 
     uptime: float | None = None
@@ -48,12 +50,13 @@ class Uptime:
 class DowntimeRow:
     """The part of one outage that lies in a period. A service's rows add up to its downtime.
 
-    The kinds ``estimated`` and ``counted`` are runs of five-minute intervals with failed probes, or with scattered
-    failed requests. The other kinds are recorded, and have the sources that they were ``seen_by``.
+    The kind ``counted`` is a run of five-minute intervals with scattered failed requests. ``estimated`` comes from such
+    intervals too: from failed probes, unless its ``summary`` says otherwise. The other kinds are recorded, and have the
+    sources that they were ``seen_by``.
     """
 
     service: str
-    kind: Literal["outage", "blip", "estimated", "counted"]
+    kind: RowKind
     began_at: float
     ended_at: float
     downtime_seconds: float
@@ -79,6 +82,7 @@ class Timeline:
         self.watched = evidence.watched_time
         self.planned = evidence.wholly_planned_time
         self._estimated_time = evidence.estimated.watched
+        self._late_time = evidence.late_time
         self._charges = charge(evidence)
 
     def _between(self, start: float, end: float) -> Iterator[Piece]:
@@ -129,8 +133,20 @@ class Timeline:
             watched_seconds=watched,
             planned_seconds=length(clip(self.planned, start, end)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
-            uptime_estimated=bool(self._estimated_time and clip(self._estimated_time, start, end)),
+            uptime_estimated=self._is_estimated(start, end),
         )
+
+    def _is_estimated(self, start: float, end: float) -> bool:
+        if self._estimated_time and clip(self._estimated_time, start, end):
+            return True
+        estimates = (shares.unplanned for shares in self._charges.from_ledger if shares.kind == "estimated")
+        if any(shares.seconds_in([(start, end)]) for shares in estimates):
+            return True
+        unplanned = (piece for piece in self._between(start, end) if not piece.is_planned)
+        return any(piece.outage.estimate or self._was_counted_late(piece) for piece in unplanned)
+
+    def _was_counted_late(self, piece: Piece) -> bool:
+        return piece.outage.source != "checks" and bool(clip(self._late_time, *piece.stretch.span))
 
     def awaits_counts_from(self) -> float:
         """Return the time after which failing traffic has not been counted yet, or infinity if none fails now."""
@@ -174,6 +190,7 @@ class Timeline:
             yield DowntimeRow(
                 service=self.service,
                 kind=shares.kind,
+                summary=shares.summary,
                 began_at=since,
                 ended_at=until,
                 downtime_seconds=round(down, 6),
@@ -185,18 +202,28 @@ class Timeline:
         main = outage.main
         unplanned = [piece for piece in pieces if not piece.is_planned]
         dated = unplanned or pieces
+        kind: RowKind = "blip" if main.is_blip else "outage"
         return DowntimeRow(
             service=self.service,
-            kind="blip" if main.is_blip else "outage",
+            kind="estimated" if main.estimate == "dead" else kind,
             began_at=dated[0].stretch.start,
             ended_at=dated[-1].stretch.end,
             downtime_seconds=round(sum(piece.stretch.seconds for piece in unplanned), 6),
             planned_downtime_seconds=round(sum(piece.stretch.seconds for piece in pieces if piece.is_planned), 6),
             incident=outage.incident,
-            summary=main.summary,
+            summary=self._summary(outage, dated),
             is_ongoing=any(record.is_ongoing for record in outage.records),
             seen_by=outage.seen_by,
         )
+
+    def _summary(self, outage: SameOutage, pieces: Sequence[Piece]) -> str:
+        main = outage.main
+        if main.estimate or not main.failed:
+            return main.summary
+        # The row may have several tenants' records, or only a part of a balancer's.
+        share = sum(piece.stretch.seconds for piece in pieces) / (pieces[-1].stretch.end - pieces[0].stretch.start)
+        summary = f"{failed_percent(round(share, 9))} of requests failed"
+        return f"an estimated {summary}" if any(map(self._was_counted_late, pieces)) else summary
 
 
 def _ledger_seconds(shares: LedgerDowntime, start: float, end: float) -> _Downtime:

@@ -14,6 +14,7 @@ from collector.ingest.submission import LastPoint
 from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.part_sums import PartSums
+from fivenines_core.model.late_counts import GAP_SECONDS, by_interval
 from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
@@ -143,7 +144,8 @@ class Pending:
             self.first_at = record.at
         for reading in entry.readings:
             recused = is_recused(reading.series, host_is_recused=record.recused)
-            self._add_counts(reading, recused)
+            for portion in by_interval(reading):
+                self._add_counts(portion, recused)
             if reading.failures and record.boot is not None:
                 self._add_failures(reading, record.at, recused)
         for parts in entry.by_part:
@@ -183,6 +185,11 @@ class Pending:
 
     def _add_parts(self, parts: PartReadings) -> None:
         series = replace(parts.series, software_version=None)
+        if parts.covered_seconds > GAP_SECONDS:
+            for reading in replace(parts, series=series).readings():
+                for portion in by_interval(reading):
+                    self._add_counts(portion, recused=False)
+            return
         start = interval_of(parts.at)
         if series in self._part_sums and self._part_sums[series].at != start:
             self._settle_parts(series)

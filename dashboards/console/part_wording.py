@@ -53,7 +53,7 @@ def requests(part: PartWithOutages) -> str:
 def cause(outage: PartOutage) -> str:
     """Return ``5 % of requests failed for 1 h (servers and clients)``."""
     if outage.kind == "estimated":
-        return "estimated from failed probes"
+        return outage.summary or "estimated from failed probes"
     text = outage.summary or outage.kind
     if "checks" not in outage.seen_by:
         text += f" for {duration(outage.ended_at - outage.began_at)}"

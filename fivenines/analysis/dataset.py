@@ -121,7 +121,7 @@ class Dataset:
         by_start = {}
         async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
             for start, end in steps:
-                counts = await read_part_counts(ledger, book.inventory, services, start, min(end, book.at))
+                counts = await read_part_counts(ledger, book, services, start, min(end, book.at))
                 by_start[start] = list(part_uptimes(book, counts, (start, end)))
         return by_start
 

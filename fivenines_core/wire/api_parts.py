@@ -27,7 +27,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` from failed probes."""
+    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` from five-minute counts."""
 
     kind: str
     began_at: float

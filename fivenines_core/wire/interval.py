@@ -1,5 +1,7 @@
 """Helpers for the UTC-aligned five-minute intervals in which counts are stored and the SLA is measured (pure)."""
 
+from math import ceil
+
 INTERVAL_SECONDS = 300
 
 
@@ -11,3 +13,8 @@ def interval_of(at: float) -> int:
 def intervals_between(start: float, end: float) -> range:
     """Return the starts of all intervals in ``[start, end)``, with ``start`` rounded down to its interval."""
     return range(interval_of(start), int(-(-end // 1)), INTERVAL_SECONDS)
+
+
+def whole_intervals(since: float, until: float) -> tuple[int, int]:
+    """Widen a time to the borders of the intervals that it touches."""
+    return interval_of(since), ceil(until / INTERVAL_SECONDS) * INTERVAL_SECONDS

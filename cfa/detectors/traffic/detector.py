@@ -13,6 +13,7 @@ from cfa.config import CfaConfig
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
+from cfa.detectors.traffic.recording import parts_counted_until
 from cfa.detectors.traffic.report import KnownOfService, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
@@ -21,6 +22,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.spans import Span
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.fault_barrier import FaultBarrier
+from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
@@ -45,6 +47,7 @@ class ReadTime(NamedTuple):
     service: str
     since: float
     until: float
+    has_late_failures: bool = False
 
 
 class TrafficDetector:
@@ -91,9 +94,16 @@ class TrafficDetector:
             if self._repeats_attempts(service, parts, at):
                 continue
             covered = _covered_by(parts, at)
-            read_times.append(ReadTime(service, *covered))
+            read_times.append(ReadTime(service, *covered, self._has_late_failures(service, parts)))
             self._faults.run(f"service {service}", self._count, service, parts, covered, at)
         return read_times
+
+    def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
+        if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
+            return False
+        # A source that is always sampled so rarely is not late.
+        usual_seconds = min(self._traffic(service).source(_source_of(parts)).sample_lengths, default=0.0)
+        return parts.covered_seconds > usual_seconds + TICK_SECONDS
 
     def _repeats_attempts(self, service: str, parts: PartReadings, at: float) -> bool:
         """Return whether these are whole calls of a client that counts its single attempts too."""
@@ -130,6 +140,11 @@ class TrafficDetector:
         for traffic in self._state.services.values():
             outages += traffic.recording.pending_outages(traffic.sources, self._state.ticked_at)
         return outages
+
+    def parts_counted_until(self) -> dict[str, float]:
+        """Return for each service the time after which its counts by part are still on their way."""
+        now = self._state.ticked_at
+        return {name: parts_counted_until(traffic.sources, now) for name, traffic in self._state.services.items()}
 
     def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
         service = owner_of(target.target)
@@ -222,13 +237,11 @@ class TrafficDetector:
         report = None
         if traffic.has_failures:
             # A fault in the measurement must not cost the page.
-            self._outages += run(
-                barrier, recording.measure, name, traffic.sources, traffic.lone_client, known.totally_down, at
-            )
+            run(barrier, recording.measure, name, traffic.sources, traffic.lone_client, known.totally_down, at)
             report = traffic.report(service, at)
-        for source_name, source in traffic.sources.items():
+        for source in traffic.sources.values():
             # Neither must a fault in tidying up.
-            run(barrier, source.counts.condense, recording.outages.get(source_name), at)
+            run(barrier, source.counts.condense, at)
             run(barrier, source.tidy_up, at)
         return report
 
@@ -244,7 +257,7 @@ class TrafficDetector:
     def mark_reported(self, name: str, report: TrafficReport) -> None:
         """Note that a report has been handed over. Until then, each tick reports the end of a failure again."""
         traffic = self._state.services[name]
-        traffic.recording.widen_scopes(name, traffic.sources, report.description)
+        traffic.recording.note_zone(report.description.zone)
         traffic.end_failures(report)
 
     def forget(self, name: str, at: float) -> None:

@@ -15,7 +15,7 @@ from cfa.statistics.count_recovery import clear_ratio, rules_out
 from cfa.statistics.impact import IGNORED_BURST_SECONDS
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.shares import evidence_against
-from cfa.uptime.counted_downtime import GAP_SECONDS
+from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 QUIET_SECONDS = 20.0

@@ -1,129 +1,184 @@
-"""Measure the downtime of a service's failing traffic, for the uptime record (pure)."""
+"""Keep a record for each failure of a service's traffic (pure).
+
+``source_outages`` decides which failed requests belong to which ``outage``. That turns them into downtime by
+``measuring``, and keeps it in a ``meter`` for the service and one for each part.
+"""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from math import inf
 
 import msgspec
 
+from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.lone_client import LoneClient
-from cfa.detectors.traffic.outage import TrafficOutage
-from cfa.detectors.traffic.part_downtime import NamedParts
-from cfa.detectors.traffic.source import SourceTraffic
+from cfa.detectors.traffic.measuring import KnownTimes
+from cfa.detectors.traffic.outage import Cost, TrafficOutage
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.source import RELABEL_SECONDS, SourceTraffic
+from cfa.detectors.traffic.source_outages import SourceOutages, knows_parts
 from cfa.statistics.count_policy import TICK_SECONDS
-from cfa.statistics.spans import Span, Stretch
-from cfa.uptime.counted_downtime import KEPT_SECONDS, KnownTimes
+from cfa.statistics.spans import Span, Stretch, added_up
 from cfa.uptime.record import RecordedOutage
-from fivenines_core.model.formatting import failed_percent
-from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 Sources = Mapping[TrafficSource, SourceTraffic]
 
 
 class Recording(msgspec.Struct):
-    """The open outage of each source."""
+    """The outages of each source. Those that have ``ended`` wait to be put on record."""
 
-    outages: dict[TrafficSource, TrafficOutage] = {}
-    latest_downtime: dict[TrafficSource, tuple[Stretch, ...]] = {}
-    named: dict[TrafficSource, NamedParts] = {}
-    """The downtime and the parts of the latest outage outlive it, to date what a slower source reports later."""
+    by_source: dict[TrafficSource, SourceOutages] = {}
+    ended: list[RecordedOutage] = []
 
-    def downtime(self, counting: Collection[str]) -> tuple[Stretch, ...]:
-        """Return the downtime of the open outages, by the sources that are ``counting`` for uptime."""
-        return tuple(each for name, outage in self.outages.items() if name in counting for each in outage.stretches)
+    def _open_outages(self) -> list[TrafficOutage]:
+        return [outage for outages in self.by_source.values() for outage in outages.open.values()]
 
-    def downtime_of(self, part: str, counting: Collection[str]) -> tuple[Stretch, ...]:
-        """Return the same for one part."""
-        names = [name for name in self.outages if name in counting]
-        return tuple(each for name in names for each in self._parts_named_by(name).get(part, ()))
+    # --- Measuring ---
 
     def measure(
         self, service: str, sources: Sources, lone_client: LoneClient, totally_down: Sequence[Span], now: float
-    ) -> list[RecordedOutage]:
-        """Bring each source's outage up to date. Return those that have given way to a lone client's, or the reverse."""
-        replaced = []
-        for name, source in sources.items():
+    ) -> None:
+        """Bring the outages up to date. The quicker source comes first, as it dates the counts of the other."""
+        for name, source in sorted(sources.items(), key=lambda item: item[1].sample_seconds):
             if not source.has_failures:
                 continue
-            since, _ = source.failing.first_failing
-            _, until = source.failing.last_failing
-            is_lone_client = name == "clients" and lone_client.name is not None
-            outage = self.outages.get(name)
-            if outage and outage.is_reported and outage.is_lone_client != is_lone_client:
-                replaced.append(self._recorded(outage, name, is_ongoing=False))
-                since = min(outage.until, lone_client.alone_at)
-                outage = None
-            if outage is None:
-                # What failed before the oldest count that is still kept is left to the scattered failures.
-                since = min(until, max(since, now - KEPT_SECONDS))
-                outage = TrafficOutage(id=f"{now:.3f} {name} {service}", service=service, since=since)
-            outage.is_lone_client = is_lone_client
-            outage.until = max(outage.until, until)
-            outage.is_reported |= any(failure.is_due for failure in source.failures.values())
-            quicker = next(
-                (key for key, each in sources.items() if 2 * each.sample_seconds <= source.sample_seconds), None
-            )
-            by_quicker_source = self.latest_downtime.get(quicker, ()) if quicker else ()
-            outage.measure(source.counts, KnownTimes(totally_down, by_quicker_source), now)
-            self.outages[name] = outage
-            self.latest_downtime[name] = tuple(each for each in outage.stretches if each.end > now - KEPT_SECONDS)
-            if name not in self.named or self.named[name].outage != outage.id:
-                self.named[name] = NamedParts(outage.id, outage.since)
-            self.named[name].follow(source.subjects, totally_down, self._parts_named_by(quicker), now)
-        return replaced
+            outages = self.by_source.setdefault(name, SourceOutages(name))
+            if name == "clients" and lone_client.name:
+                self._follow_lone_client(service, outages, source, now)
+                continue
+            table = source.subjects.history.table()
+            assigned = outages.assign(source.subjects, table)
+            self._close_replaced(outages, assigned, lone_client)
+            for subject, failures in assigned.items():
+                outages.follow(service, subject, failures, source, now)
 
-    def _parts_named_by(self, name: TrafficSource | None) -> dict[str, tuple[Stretch, ...]]:
-        return self.named[name].stretches() if name in self.named else {}
+            edges = {at for outage in outages.open.values() for at in outage.failing}
+            for outage in outages.open.values():
+                if now - source.split_at <= RELABEL_SECONDS:
+                    outage.settle()
+                if outage.settled.until < outage.until:
+                    known = self._known_times(outage, sources, totally_down, now)
+                    outage.measure(outages.counts_of(outage, source.subjects, table), known, edges, now)
 
-    def widen_scopes(self, service: str, sources: Sources, description: FailingTraffic) -> None:
-        """Note where the reported outages are, once the counts can show that, and until they recover."""
-        failures = [failure for source in sources.values() for failure in source.failures.values()]
-        if not any(failure.is_failing and failure.seconds >= TICK_SECONDS for failure in failures):
+    def _follow_lone_client(self, service: str, outages: SourceOutages, clients: SourceTraffic, now: float) -> None:
+        """Keep a single outage without downtime, however many parts the client calls."""
+        for subject, outage in list(outages.open.items()):
+            if not outage.is_lone_client:
+                outage.is_notable = False  # unless it was due, it was this client's all along
+                self._close(outages, subject)
+        outage = outages.follow(service, WHOLE, list(clients.failures.values()), clients, now)
+        outage.is_lone_client = True
+        outage.since = min(outage.since, outage.until)
+        outage.cost = Cost(outage.until)
+
+    def _close_replaced(
+        self, outages: SourceOutages, assigned: Mapping[str, Sequence[Failure]], lone_client: LoneClient
+    ) -> None:
+        """Close the outages whose failure has vanished, or has become another subject's."""
+        whole = outages.open.get(WHOLE)
+        if whole and whole.is_lone_client:
+            # The others have failed since the client was last seen alone.
+            whole.cost = Cost(min(whole.until, lone_client.alone_at))
+            self._close(outages, WHOLE)
+        elif whole and WHOLE not in assigned:
+            new = [failure for part in assigned.keys() - outages.open.keys() for failure in assigned[part]]
+            has_dissolved_into_parts = any(failure.counted.since < whole.until for failure in new)
+            if has_dissolved_into_parts:
+                whole.cost = whole.settled
+        for subject in sorted(outages.open.keys() - assigned.keys()):
+            self._close(outages, subject)
+
+    def _close(self, outages: SourceOutages, subject: str) -> None:
+        outage = outages.close(subject)
+        if outage is None:
             return
-        scope = {"zone": description.zone} if description.zone else {}
-        if description.only_part:
-            scope["table"] = f"{service}/{description.only_part}"
-        for outage in self.outages.values():
-            if outage.is_reported:
-                outage.widen_scope(scope)
-                outage.was_general |= not description.is_limited_to_parts
+        record = outage.recorded()
+        # If it was due, even an empty record is needed, to replace the stored one.
+        if record.stretches or outage.is_due:
+            self.ended.append(record)
+
+    def _known_times(
+        self, outage: TrafficOutage, sources: Sources, totally_down: Sequence[Span], now: float
+    ) -> KnownTimes:
+        source = sources[outage.source]
+        if outage.subject != WHOLE:
+            # Checks that go down say nothing about a part that was failing already.
+            began_by = outage.failing[0] + source.sample_seconds
+            totally_down = [(since, until) for since, until in totally_down if since <= began_by]
+        for name, outages in self.by_source.items():
+            if 2 * sources[name].sample_seconds <= source.sample_seconds:
+                subject = outage.subject if outage.knows_parts else UNSPLIT
+                return KnownTimes(totally_down, outages.latest_downtime(subject, now))
+        return KnownTimes(totally_down)
+
+    def note_zone(self, zone: str | None) -> None:
+        """Note where the failures are, from when the counts can show that until they recover."""
+        for outage in self._open_outages():
+            is_reported = outage.is_due or outage.incident
+            if is_reported and outage.is_ongoing and outage.until - outage.since >= TICK_SECONDS:
+                outage.zones.add(zone)
+
+    # --- Records ---
 
     def take_records(self, sources: Sources, incident: str | None) -> list[RecordedOutage]:
         """Return the outages to put on record, and forget those that are over. ``incident`` is that of the alert."""
-        records = []
-        for name, source in sources.items():
-            outage = self.outages.get(name)
-            if outage is None:
-                continue
-            if incident:
+        for outage in self._open_outages():
+            # Among many tenants, one or another is often suspected for a moment. That is no part of the incident.
+            if incident and (outage.is_due or outage.subject == WHOLE):
                 outage.incident = outage.incident or incident
-                outage.is_reported = True
-            if outage.is_reported:
-                is_ongoing = any(failure.is_failing for failure in source.failures.values())
-                records.append(self._recorded(outage, name, is_ongoing=is_ongoing))
-            if not source.failures:
-                del self.outages[name]
+                outage.is_notable = True
+        for name, outages in self.by_source.items():
+            self._close_ended(outages, sources[name])
+        records = self.ended + [outage.recorded() for outage in self._open_outages() if outage.is_due]
+        self.ended = []
         return records
 
-    def pending_outages(self, sources: Sources, now: float) -> Iterator[RecordedOutage]:
-        """Yield what fails now, but has not lasted for long enough to be put on record."""
-        for name, source in sources.items():
-            outage = self.outages.get(name)
-            if outage is None or outage.is_reported or source.is_stale(now):
-                continue
-            if any(failure.is_failing for failure in source.failures.values()):
-                yield self._recorded(outage, name, is_ongoing=True)
+    def _close_ended(self, outages: SourceOutages, source: SourceTraffic) -> None:
+        failures = source.failures
+        for part in sorted(outages.open.keys() - failures.keys() - {WHOLE}):
+            self._close(outages, part)
+        whole = outages.open.get(WHOLE)
+        if whole is None:
+            return
+        crowd_size = len(source.subjects.failures.keys() - outages.open.keys())
+        if crowd_size < outages.crowd_size:
+            whole.settle()  # the history has forgotten the failed requests of those that have recovered
+        outages.crowd_size = crowd_size
+        if not crowd_size and WHOLE not in failures:
+            self._close(outages, WHOLE)
 
-    def _recorded(self, outage: TrafficOutage, source: TrafficSource, *, is_ongoing: bool) -> RecordedOutage:
-        share = sum(stretch.seconds for stretch in outage.stretches) / max(1.0, outage.until - outage.since)
-        return RecordedOutage(
-            id=outage.id,
-            service=outage.service,
-            started_at=outage.since,
-            stretches=outage.stretches,
-            incident=outage.incident,
-            summary="one client failed" if outage.is_lone_client else f"{failed_percent(share)} of requests failed",
-            scope=outage.scope or {},
-            is_ongoing=is_ongoing,
-            source=source,
-            is_limited_to_parts=not outage.was_general,
-            parts={} if outage.is_lone_client else self._parts_named_by(source),
-        )
+    def pending_outages(self, sources: Sources, now: float) -> Iterator[RecordedOutage]:
+        """Yield what fails now, or has just ended, but is not on record yet."""
+        for outage in self._open_outages():
+            fails_now = outage.is_ongoing and not sources[outage.source].is_stale(now)
+            if not outage.is_due and (fails_now or outage.is_notable):
+                yield outage.recorded()
+
+    # --- For the alert ---
+
+    def downtime(self, counting: Collection[str]) -> tuple[Stretch, ...]:
+        """Return the downtime of the open outages, by each source that is ``counting`` for uptime."""
+        stretches = []
+        for name, outages in self.by_source.items():
+            if name in counting:
+                stretches += added_up(each for one in outages.open.values() for each in one.cost.service.stretches)
+        return tuple(stretches)
+
+    def downtime_of(self, part: str, sources: Sources, counting: Collection[str]) -> tuple[Stretch, ...]:
+        """Return the same for one part."""
+        stretches: list[Stretch] = []
+        for outage in self._open_outages():
+            if outage.source not in counting or outage.is_lone_client:
+                continue
+            failure = sources[outage.source].subjects.failures.get(part)
+            if part in outage.cost.parts:
+                stretches += outage.cost.parts[part].stretches
+            elif failure and part not in self.by_source[outage.source].open:  # it is one of a large crowd
+                stretches.append(Stretch(failure.counted.since, failure.counted.until, failure.counted.share))
+        return tuple(stretches)
+
+
+def parts_counted_until(sources: Sources, now: float) -> float:
+    """Return the time after which counts by part are still on their way, or infinity if none are expected."""
+    delivering = (source for source in sources.values() if knows_parts(source) and not source.is_stale(now))
+    return min((source.subjects.history.until for source in delivering), default=inf)

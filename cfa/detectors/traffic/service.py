@@ -103,7 +103,7 @@ class ServiceTraffic(msgspec.Struct):
             description=description,
             stretches=self.recording.downtime(service.uptime_from),
             part_stretches={
-                part.name: self.recording.downtime_of(part.name, service.uptime_from)
+                part.name: self.recording.downtime_of(part.name, self.sources, service.uptime_from)
                 for part in description.worst_parts
             },
         )

@@ -131,7 +131,7 @@ def build_report(
     book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
     if len(tables.start):
         failing = book.shares.add_tables(tables, book.unrecorded(min(period.start, bins.trends.since), now))
-        book.shares.add_checks(sum_rows("checks", rows), failing, book.unexplained_share)
+        book.shares.add_checks(sum_rows("checks", rows), failing, book.unexplained_share, book.refused_times)
     return assemble_report(terms, aggregator, bins, incidents, book)
 
 

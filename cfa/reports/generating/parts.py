@@ -41,7 +41,7 @@ async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory
 async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> Report:
     """Return the report with the uptime of each part of its services."""
     services = {line.service for line in report.uptime}.intersection(divided_services(book.inventory))
-    counts = await read_part_counts(ledger, book.inventory, services, report.start, min(report.end, book.at))
+    counts = await read_part_counts(ledger, book, services, report.start, min(report.end, book.at))
     parts = tuple(part_uptimes(book, counts, (report.start, report.end)))
     with_totals = {line.scope for line in report.totals if line.scope_kind == "part"}
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
@@ -59,5 +59,5 @@ async def with_named_parts(
     until = min(report.end, ceil(book.at))
     await read_shares(book, selected, report.start, until)
     counts = PartCounts(services, inventory.renames, only=report.named_parts)
-    await add_part_counts(counts, selected, inventory, report.start, until)
+    await add_part_counts(counts, selected, book, report.start, until)
     return add_named_parts(report, book, counts, incidents)

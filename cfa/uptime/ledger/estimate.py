@@ -25,8 +25,8 @@ from numpy.typing import NDArray
 from cfa.statistics.spans import Span, Stretch, clip, insert
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
 from cfa.uptime.ledger.counting import good_and_bad
-from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, worst_shares
-from cfa.uptime.ledger.own_probes import counts_own_probes, without_own_probes
+from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
+from cfa.uptime.ledger.own_probes import RefusedTimes, counts_own_probes, without_own_probes
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -87,6 +87,17 @@ class SourceCounts:
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
     flagged: Failures = field(default_factory=lambda: NO_FAILURES)
     """The part of the servers' or clients' failures that the ledger has flagged as excluded."""
+    requests: Failures = field(default_factory=lambda: NO_FAILURES)
+    """The servers' or clients' failed intervals again, with the number of all requests in place of the share."""
+
+    @classmethod
+    def of_requests(cls, starts: Ints, requests: Ints, failed: Ints, flagged: Ints) -> "SourceCounts":
+        """Return the failures of servers or clients, given their counts in some intervals."""
+        return cls(
+            chunks=[_failed_shares(starts, failed, requests)],
+            flagged=_failed_shares(starts, flagged, requests),
+            requests=np.array([starts[failed > 0], requests[failed > 0]], np.float64),
+        )
 
     @property
     def failures(self) -> Failures:
@@ -95,16 +106,22 @@ class SourceCounts:
             self.chunks = [worst_shares(self.chunks)]
         return self.chunks[0]
 
-    def add_flagged(self, flagged: Failures) -> None:
-        """Add to the flagged failures."""
-        if flagged.size:
-            self.flagged = worst_shares([self.flagged, flagged])
+    def add(self, other: "SourceCounts") -> None:
+        """Add what was read for a different period."""
+        self.chunks += other.chunks
+        if other.flagged.size:
+            self.flagged = worst_shares([self.flagged, other.flagged])
+        if other.requests.size:
+            self.requests = worst_shares([self.requests, other.requests])
+        for start, end in other.watched:
+            insert(self.watched, start, end)
 
     def keep(self, start: float, end: float) -> None:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
         self.chunks = [_beginning_in(self.failures, start, end)]
         self.flagged = _beginning_in(self.flagged, start, end)
+        self.requests = _beginning_in(self.requests, start, end)
 
 
 def _beginning_in(failures: Failures, start: float, end: float) -> Failures:
@@ -130,11 +147,7 @@ class LedgerShares:
         """Add the watched times and failures of ``other``, which was read for a different period."""
         for service, sources in other.services.items():
             for source, counts in sources.items():
-                own = self._counts(service, source)
-                own.chunks += counts.chunks
-                own.add_flagged(counts.flagged)
-                for start, end in counts.watched:
-                    insert(own.watched, start, end)
+                self._counts(service, source).add(counts)
 
     def keep(self, start: float, end: float) -> None:
         """Forget everything outside ``[start, end)``."""
@@ -168,7 +181,7 @@ class LedgerShares:
         # A series was watched in every interval in which it has counts. For checks, only unrecorded intervals count.
         has_data = (good + bad > 0)[:unused_row]
         is_of_checks = np.array([series.source == CHECKS for series in all_series])
-        has_data[is_of_checks] &= _are_inside(starts, unrecorded)
+        has_data[is_of_checks] &= are_inside(starts, unrecorded)
         for row, first, stop in _runs_of_true(has_data):
             self._add_watched(all_series[row], int(starts[first]), int(starts[stop - 1]) + INTERVAL_SECONDS)
 
@@ -178,17 +191,12 @@ class LedgerShares:
 
         probed = (key for key in totals.keys if counts_own_probes(key, self._inventory))
         with_own_probes = {_Series(self._service_of(key), SERVERS) for key in probed}
-        for series, failures, flagged in _failed_requests(totals, series_of_keys):
+        for series, counts in _failed_requests(totals, series_of_keys):
             if series in with_own_probes:
-                failing.of_probed_servers.extend((series.service, int(start)) for start in failures[START])
+                failing.of_probed_servers.extend((series.service, int(start)) for start in counts.failures[START])
             else:
-                self._add_failed_requests(series, failures, flagged)
+                self._counts(*series).add(counts)
         return failing
-
-    def _add_failed_requests(self, series: _Series, failures: Failures, flagged: Failures) -> None:
-        counts = self._counts(series.service, series.source)
-        counts.chunks.append(failures)
-        counts.add_flagged(flagged)
 
     def _add_watched(self, series: _Series, start: int, end: int) -> None:
         # The time is widened to whole steps: an hourly check has counts in only one interval of twelve, but it watches
@@ -232,7 +240,9 @@ class LedgerShares:
 
     # --- Totals by check: the estimated failures of checks, and the failures of servers that count our probes ---
 
-    def add_checks(self, totals: Totals, failing: FailingIntervals, unexplained: Unexplained) -> None:
+    def add_checks(
+        self, totals: Totals, failing: FailingIntervals, unexplained: Unexplained, refused_times: RefusedTimes
+    ) -> None:
         """Add the failures that :meth:`add_tables` has left, from totals by check.
 
         ``unexplained`` takes off the failed probes that recorded outages already account for.
@@ -240,14 +250,16 @@ class LedgerShares:
         if failing.of_checks:
             self._estimate_checks(totals, {service for service, _ in failing.of_checks}, unexplained)
         if failing.of_probed_servers:
-            self._add_probed_servers(totals, {_Series(service, SERVERS) for service, _ in failing.of_probed_servers})
+            real_requests = without_own_probes(totals, self._inventory, refused_times)
+            self._add_probed_servers(
+                real_requests, {_Series(service, SERVERS) for service, _ in failing.of_probed_servers}
+            )
 
     def _add_probed_servers(self, totals: Totals, wanted: set[_Series]) -> None:
-        real_requests = without_own_probes(totals, self._inventory)
         series_of_keys = [self._series_of(key, with_checks=False) for key in totals.keys]
-        for series, failures, flagged in _failed_requests(real_requests, series_of_keys):
+        for series, counts in _failed_requests(totals, series_of_keys):
             if series in wanted:
-                self._add_failed_requests(series, failures, flagged)
+                self._counts(*series).add(counts)
 
     def _estimate_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
         # Collect each check's keys, as indexes into ``totals.keys``. A key's ``endpoint`` is the name of its check.
@@ -284,8 +296,8 @@ class LedgerShares:
 
 def _failed_requests(
     totals: Totals, series_of_keys: Sequence[_Series | None]
-) -> Iterator[tuple[_Series, Failures, Failures]]:
-    """Yield each series of servers or clients that has failures, with all of them, and with those that are flagged."""
+) -> Iterator[tuple[_Series, SourceCounts]]:
+    """Yield each series of servers or clients that has failures, with those failures."""
     keys_by_series = defaultdict(list)
     for number, series in enumerate(series_of_keys):
         if series and series.source not in (CHECKS, TABLE_PROBES):
@@ -303,10 +315,10 @@ def _failed_requests(
         requests = np.bincount(interval_of_rows, good[rows] + bad[rows])
         failed = np.bincount(interval_of_rows, bad[rows])
         excluded = np.bincount(interval_of_rows, flagged[rows])
-        yield series, failed_shares(starts, failed, requests), failed_shares(starts, excluded, requests)
+        yield series, SourceCounts.of_requests(starts, requests, failed, excluded)
 
 
-def failed_shares(starts: Ints, failed: Ints, requests: Ints) -> Failures:
+def _failed_shares(starts: Ints, failed: Ints, requests: Ints) -> Failures:
     """Return the intervals with failed requests, each with its share."""
     shares = failed / np.maximum(requests, MIN_REQUESTS)
     return np.array([starts[shares > 0], shares[shares > 0]])
@@ -315,13 +327,6 @@ def failed_shares(starts: Ints, failed: Ints, requests: Ints) -> Failures:
 def _is_of_check(key: TotalKey) -> bool:
     """Return whether checks made these counts. The operation alone does not tell, as request counters use it too."""
     return key.vantage is Vantage.CANARY and is_check(key.operation)
-
-
-def _are_inside(times: Ints, spans: Sequence[Span]) -> NDArray[np.bool_]:
-    """Return for each time whether it lies in one of the spans: it does if an odd number of their edges precede it."""
-    edges_passed = np.searchsorted(np.ravel(spans), times, side="right")
-    are_inside: NDArray[np.bool_] = edges_passed % 2 == 1
-    return are_inside
 
 
 def _runs_of_true(grid: NDArray[np.bool_]) -> list[tuple[int, int, int]]:

@@ -5,10 +5,13 @@ ledger: ``totals.keys`` lists what was counted, and ``totals.key`` holds each ro
 """
 
 from collections import defaultdict
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 import numpy as np
 
+from cfa.statistics.spans import Span
+from cfa.uptime.ledger.interval_shares import are_inside
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import part_of, service_of_key
 from fivenines_core.wire.counts import OUTCOMES
@@ -17,7 +20,10 @@ from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import OTHER
 
-_ANSWERED = (OUTCOMES.index(Outcome.SUCCESS), OUTCOMES.index(Outcome.SERVER_FAULT))
+RefusedTimes = Callable[[str, str], Sequence[Span]]
+"""Given a service and a route, returns the intervals in which its probes failed with a status such as 401 or 302."""
+_GOOD = OUTCOMES.index(Outcome.SUCCESS)
+_BAD = OUTCOMES.index(Outcome.SERVER_FAULT)
 """The outcomes that a canary and a server count alike. A probe that got no response may never have arrived."""
 
 
@@ -31,7 +37,7 @@ def counts_own_probes(key: TotalKey, inventory: Inventory) -> bool:
     return part_of(key.table or "") in (OTHER, *service.probed_parts.values())
 
 
-def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
+def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: RefusedTimes) -> Totals:
     """Return totals by check in which the servers' counts of each probed route lack its probes.
 
     No count falls below zero, so probes that the servers have not counted take nothing from other routes.
@@ -56,9 +62,13 @@ def without_own_probes(by_check: Totals, inventory: Inventory) -> Totals:
         name, _ = route
         counting_keys = server_keys[route] or server_keys[name, OTHER]  # a probe has no tenant
         probe_rows = np.concatenate([rows_of_key[number] for number in keys])
-        for outcome in _ANSWERED:
+        good = counts[_GOOD, probe_rows]
+        bad = counts[_BAD, probe_rows]
+        # To a server, a refused probe is a success. Taken off its failures, it would erase a real one.
+        refused = bad * are_inside(by_check.start[probe_rows], refused_times(*route))
+        for outcome, probes in ((_GOOD, good + refused), (_BAD, bad - refused)):
             probes_left = np.zeros(intervals.max() + 1, np.int64)
-            np.add.at(probes_left, intervals[probe_rows], counts[outcome, probe_rows])
+            np.add.at(probes_left, intervals[probe_rows], probes)
             for number in counting_keys:  # one for each zone
                 rows = rows_of_key[number]
                 taken = np.minimum(counts[outcome, rows], probes_left[intervals[rows]])

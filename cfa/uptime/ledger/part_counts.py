@@ -9,9 +9,11 @@ from copy import deepcopy
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
+from cfa.statistics.spans import Span, insert, subtract
 from cfa.uptime.ledger.counting import good_and_bad
-from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts, failed_shares
+from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import part_of, service_of
@@ -34,11 +36,12 @@ class PartRequests(NamedTuple):
     failed: Ints
     flagged: Ints
     """Those of the failed requests that the ledger has flagged as excluded."""
+    worked_before: tuple[int, ...] = ()
+    """The starts of failing intervals that are known to have a healthy one between them and the previous."""
 
     def shares(self) -> SourceCounts:
         """Return the failed shares, as for a service."""
-        failures = failed_shares(self.starts, self.failed, self.requests)
-        return SourceCounts(chunks=[failures], flagged=failed_shares(self.starts, self.flagged, self.requests))
+        return SourceCounts.of_requests(self.starts, self.requests, self.failed, self.flagged)
 
 
 class PartCounts:
@@ -58,6 +61,11 @@ class PartCounts:
         self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
         """The four numbers of each failing interval, packed. Thousands of small arrays would take far more memory."""
+        self._worked_before: dict[int, tuple[int, ...]] = {}
+        self._without_success: dict[int, list[Span]] = {}
+        """By line, the times in which it is known to have had no successful request."""
+        self._active: dict[float, NDArray[np.bool_]] = {}
+        """By the start of some times of an hour or more, whether each line had requests then."""
 
     def copy(self) -> "PartCounts":
         """Return a copy, to which further chunks can be added."""
@@ -67,6 +75,9 @@ class PartCounts:
         copied._first_counted_at = self._first_counted_at.copy()
         copied._sums = self._sums.copy()
         copied._failing = [line.copy() for line in self._failing]
+        copied._worked_before = dict(self._worked_before)
+        copied._without_success = deepcopy(self._without_success)
+        copied._active = dict(self._active)
         return copied
 
     def includes(self, name: str) -> bool:
@@ -83,8 +94,11 @@ class PartCounts:
         for source, line in self._lines[service].get(part, {}).items():
             good, bad = self._sums[:, line].tolist()
             failing = np.frombuffer(self._failing[line], np.uint32).reshape(-1, 4).T.astype(np.int64)
+            starts, requests, failed, flagged = failing
             if good or bad or failing.size:
-                by_source[source] = PartRequests(good, bad, *failing)
+                by_source[source] = PartRequests(
+                    good, bad, starts, requests, failed, flagged, self._worked_before.get(line, ())
+                )
         return by_source
 
     def first_counted_at(self, service: str, part: str) -> float:
@@ -115,6 +129,52 @@ class PartCounts:
         failing_lines, firsts, sizes = np.unique(lines[first_rows][failed > 0], return_index=True, return_counts=True)
         for line, first, size in zip(failing_lines.tolist(), firsts.tolist(), sizes.tolist(), strict=True):
             self._failing[line] += failing[first : first + size].tobytes()
+
+    # --- What the failing intervals do not show ---
+
+    def _sums_by_line(self, totals: Totals) -> Ints:
+        """Return a row of the good and a row of the bad requests."""
+        lines = np.array([self._line_of_key.get(key, _UNUSED) for key in totals.keys], np.int64)[totals.key]
+        is_used = lines != _UNUSED
+        sums = [np.bincount(lines[is_used], counts[is_used], len(self._failing)) for counts in good_and_bad(totals)]
+        return np.array(sums, np.int64)
+
+    def add_activity(self, since: float, totals: Totals) -> None:
+        """Note which parts have requests in the sums of a time."""
+        self._active[since] = self._sums_by_line(totals).sum(axis=0) > 0
+
+    def was_active(self, service: str, part: str, since: float) -> bool:
+        """Return whether a part had requests in that time. For an outage newer than the counts, the latest one decides."""
+        if not self._active:
+            return False
+        is_active = self._active[since if since in self._active else max(self._active)]
+        return any(line < len(is_active) and is_active[line] for line in self._lines[service].get(part, {}).values())
+
+    def add_dead_time(self, span: Span, totals: Totals) -> None:
+        """Note which parts have only failures in the sums of a time."""
+        good, bad = self._sums_by_line(totals)
+        for line in np.flatnonzero((bad > 0) & (good == 0)).tolist():
+            insert(self._without_success.setdefault(line, []), *span)
+
+    def line_of(self, service: str, part: str, source: int) -> int:
+        """Return the number under which a part's counts by one source are kept."""
+        return self._lines[service][part][source]
+
+    def may_have_worked(self, line: int, gap: Span) -> bool:
+        """Return whether nothing rules out a success in a gap between two failing intervals."""
+        return bool(subtract([gap], self._without_success.get(line, ())))
+
+    def add_gap(self, gap: tuple[int, int], lines: Collection[int], totals: Totals) -> None:
+        """Note whether some lines have a success in the sums of a gap between two of their failing intervals."""
+        good, _ = self._sums_by_line(totals)
+        start, end = gap
+        for line in lines:
+            if good[line]:
+                self._worked_before[line] = (*self._worked_before.get(line, ()), end)
+            else:
+                insert(self._without_success.setdefault(line, []), start, end)
+
+    # --- Lines ---
 
     def _own_rows(self, totals: Totals) -> tuple[Totals, Ints]:
         """Return the rows that belong to a line, and the line of each."""

@@ -35,7 +35,7 @@ async def parts_of(rows, outages=(), *, watched=WATCHED, windows=(), **settings)
     inventory = inventory_of(**{"part_labels": {"servers": "tenant", "clients": "tenant"}} | settings)
     book = UptimeBook(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
     await read_shares(book, Ledger(), START, END)
-    return PartBook(book, await read_part_counts(Ledger(), inventory, ["shop"], START, END), "shop", (START, END))
+    return PartBook(book, await read_part_counts(Ledger(), book, ["shop"], START, END), "shop", (START, END))
 
 
 async def downtime(*evidence, **options):

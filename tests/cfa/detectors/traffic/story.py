@@ -4,8 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cfa.statistics.spans import worst_of
-from cfa.uptime.charged_once import charged_once
+from cfa.uptime.charged_once import downtime_seconds
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 from tests.cfa.detectors.checks.story import Story
@@ -101,5 +100,4 @@ class TrafficStory(Story):
     def downtime(self, service: str = "api") -> float:
         """Return the recorded downtime, each moment by its worst source."""
         outages = self.evaluator.recorder.outages.get(service, {}).values()
-        stretches = [stretch for each in charged_once([outage.measurement for outage in outages]) for stretch in each]
-        return sum(part.seconds for _, part in worst_of(stretches))
+        return downtime_seconds([outage.measurement for outage in outages])

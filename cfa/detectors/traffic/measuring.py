@@ -1,0 +1,116 @@
+"""Turn counts into downtime: the failed share of the requests, in *steps* of at most a minute (pure).
+
+A count's failures are spread evenly over its time, unless another source knows better. Suppose that half of a minute's
+requests have failed, and all checks were down for its first 30 s. The failures are then dated to those 30 s. Spread over
+the minute, they would add 15 s beside the outage of the checks.
+"""
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.statistics.spans import Span, Stretch, clip, length, stretches_between
+from cfa.uptime.counted_downtime import JOINED_SECONDS, SAME_FAULT_FACTOR
+from cfa.uptime.record import FailedRequests
+from fivenines_core.model.late_counts import GAP_SECONDS, portions
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+MIN_REQUESTS_THROUGHOUT = 10
+"""If a count has this many requests and no success, no part of its time was healthy."""
+
+
+class KnownTimes(NamedTuple):
+    """The times of a failure by other sources, which are more exact than a source's own counts."""
+
+    totally_down: Sequence[Span] = ()
+    """The times in which all checks were down everywhere."""
+    by_quicker_source: Sequence[Stretch] = ()
+    """Their shares are those of all requests."""
+
+    @property
+    def edges(self) -> set[float]:
+        """The moments at which a failure is known to have begun, changed or ended."""
+        spans = [*self.totally_down, *(stretch.span for stretch in self.by_quicker_source)]
+        return {at for span in spans for at in span}
+
+    def date(self, covered: Span, share_of_all: float) -> list[Stretch]:
+        """Return the times from which a count's failures are taken to be. The shares are only weights."""
+        since, until = covered
+        downtime_seconds = (until - since) * share_of_all
+        down = clip(self.totally_down, since, until)
+        # A count across a pause of fivenines also has the failures of a time in which no check ran.
+        have_checks_missed_some = until - since > GAP_SECONDS and downtime_seconds > length(down) + JOINED_SECONDS
+        if down and not have_checks_missed_some:
+            return [Stretch(*span) for span in down]
+
+        # Spread over the whole count, a failure that a quicker source has timed would be charged beside itself.
+        seen = stretches_between(self.by_quicker_source, since, until)
+        seen_seconds = sum(stretch.seconds for stretch in seen)
+        if downtime_seconds / SAME_FAULT_FACTOR <= seen_seconds <= downtime_seconds * SAME_FAULT_FACTOR:
+            return seen
+        return [Stretch(since, until)]
+
+
+class Steps:
+    """The steps between some ``edges``, and how a subject's ``counts`` fall into them.
+
+    Its failures all lie in the ``failing`` time. ``all_requests`` has the requests of the whole service in each count.
+    """
+
+    def __init__(
+        self, edges: Sequence[float], counts: CountTable, all_requests: Array, failing: Span, known: KnownTimes
+    ) -> None:
+        self._spans = list(pairwise(edges))
+        self._starts = np.array(edges[:-1])
+        self._ends = np.array(edges[1:])
+        # Both have a row for each step and a column for each count, with the fraction of the count in that step.
+        self._of_requests = counts.fractions(self._starts[:, None], self._ends[:, None])
+        self._of_failures = np.zeros_like(self._of_requests)
+        self._in_intervals: dict[int, Array] = {}
+        """For each of the ledger's intervals, the fraction of each count's failures that it has from these steps."""
+        for row in np.flatnonzero(counts.failed).tolist():
+            since, until, requests, failed = (float(values[row]) for values in counts)
+            (covered,) = clip([failing], since, until)
+            # A tenant may have been down for long when the checks begin to fail too.
+            has_failed_throughout = failed == requests >= MIN_REQUESTS_THROUGHOUT and until - since <= GAP_SECONDS
+            times = [Stretch(*covered)] if has_failed_throughout else known.date(covered, failed / all_requests[row])
+            self._of_failures[:, row] = self._fractions(times)
+            self._add_to_intervals(row, since, until)
+
+    def _fractions(self, times: Sequence[Stretch]) -> Array:
+        seconds = np.zeros(len(self._spans))
+        for start, end, weight in times:
+            seconds += weight * np.maximum(0.0, np.minimum(self._ends, end) - np.maximum(self._starts, start))
+        return seconds / sum(stretch.seconds for stretch in times)
+
+    def _add_to_intervals(self, row: int, since: float, until: float) -> None:
+        in_steps = self._of_failures[:, row].sum()
+        for interval, before_start, before_end in portions(since, until):
+            fractions = self._in_intervals.setdefault(interval, np.zeros(self._of_failures.shape[1]))
+            fractions[row] = in_steps * (before_end - before_start)
+
+    def stretches(
+        self, requests: Array, failed: Array, previous_share: float, of_service: Sequence[Stretch] = ()
+    ) -> list[Stretch]:
+        """Return a stretch for each step. One without requests keeps the previous share, up to that ``of_service``."""
+        requests_by_step = np.einsum("sc,c", self._of_requests, requests).tolist()
+        failed_by_step = np.einsum("sc,c", self._of_failures, failed).tolist()
+        stretches = []
+        share = previous_share
+        for step, (start, end) in enumerate(self._spans):
+            if requests_by_step[step]:
+                share = min(1.0, round(failed_by_step[step] / requests_by_step[step], 9))
+            elif of_service:
+                share = min(share, of_service[step].share)
+            stretches.append(Stretch(start, end, share))
+        return stretches
+
+    def failed_requests(self, failed: Array) -> list[FailedRequests]:
+        """Return the failed requests of all steps, by the interval in which the ledger has them."""
+        return [
+            FailedRequests(start, start + INTERVAL_SECONDS, float(np.einsum("c,c", fractions, failed)))
+            for start, fractions in self._in_intervals.items()
+        ]

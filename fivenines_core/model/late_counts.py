@@ -1,0 +1,53 @@
+"""Divide a late count among the five-minute intervals that it covers (pure).
+
+A count normally belongs to the interval in which it ends. But after twelve unreadable minutes, that would turn twelve
+minutes of failures into at most five. Nobody knows when its requests were made, so they are spread evenly.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from math import ceil
+from typing import NamedTuple
+
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
+from fivenines_core.wire.series import Reading
+
+GAP_SECONDS = 70.0
+"""A count that covers more than this follows missed samples."""
+
+
+class Portion(NamedTuple):
+    """The start of an ``interval``, and the fractions of a count that lie before its start and before its end."""
+
+    interval: int
+    before_start: float
+    before_end: float
+
+    def of(self, count: float) -> int:
+        """Return its piece of a count. The pieces of all portions add up exactly."""
+        return round(count * self.before_end) - round(count * self.before_start)
+
+
+def portions(since: float, until: float) -> list[Portion]:
+    """Return the intervals to which the count of this time belongs."""
+    last = interval_of(ceil(until) - 1)
+    if last - since <= GAP_SECONDS:
+        return [Portion(last, 0.0, 1.0)]
+    seconds = until - since
+    return [
+        Portion(start, max(0.0, (start - since) / seconds), min(1.0, (start + INTERVAL_SECONDS - since) / seconds))
+        for start in intervals_between(since, until)
+    ]
+
+
+def by_interval(reading: Reading) -> Iterator[Reading]:
+    """Yield a reading's counts for each interval that gets some."""
+    if reading.covered_seconds <= GAP_SECONDS:
+        yield reading
+        return
+    until = reading.at + 1
+    for portion in portions(until - reading.covered_seconds, until):
+        counts = {outcome: portion.of(count) for outcome, count in reading.counts.items()}
+        latency = tuple(map(portion.of, reading.latency))
+        if any(counts.values()) or any(latency):
+            yield replace(reading, at=portion.interval, counts=counts, latency=latency, covered_seconds=1)
