@@ -128,7 +128,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     if totals_collector is not None:
         totals_collector.totals.set_published_parts(config.published_parts)
         writer.status.on_stored.append(totals_collector.record)
-    targets, tasks = _build_scraping(config, ports, writer, metrics)
+    targets, tasks = _build_scraping(config, ports, writer, metrics, ledger=ledger.name, reader=reader)
     tasks += [counters.run, clients.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
@@ -191,17 +191,19 @@ def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
 
 
 def _build_scraping(
-    config: CollectorConfig, ports: Ports, writer: LedgerWriter, metrics: Metrics
+    config: CollectorConfig, ports: Ports, writer: LedgerWriter, metrics: Metrics, *, ledger: str, reader: LedgerReader
 ) -> tuple[Callable[[], list[ScrapeState]], list[Task]]:
     """Return a function that lists the states of the scraped servers, and the tasks that query them."""
     clear_removed_targets(config)
     if not (config.scrape or config.service_counters):
         writer.status.on_stored.append(metrics.count_unknown_routers)
         return list, []
+    from collector.scrape.checkpoint_files import CheckpointFiles
     from collector.scrape.scraper import Scraper
     from collector.scrape.server_outcomes import ServerOutcomeJoiner
 
-    scraper = Scraper(config, writer, metrics, clock=ports.clock, session=ports.session)
+    checkpoints = CheckpointFiles(config.data_dir / "scraped", ledger, lambda: writer.status.newest, reader.feed)
+    scraper = Scraper(config, writer, metrics, clock=ports.clock, session=ports.session, checkpoints=checkpoints)
     joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
     writer.status.on_stored.append(joiner.on_stored)
     return scraper.states, [scraper.run, joiner.run]

@@ -18,13 +18,15 @@ from fivenines_core.model.late_counts import GAP_SECONDS, by_interval
 from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
-from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, Series, Unobserved
 
 FEED_BYTES_MAX = 16 * 1024 * 1024
 FAILURE_BYTES_MAX = 16 * 1024 * 1024
 ROWS_MAX = 200_000
+LATE_ROWS_MAX = 60_000
+"""One late count is spread over at most so many rows: a day for 200 parts, or half an hour for 10,000."""
 MEMORY_FULL = "collector_full"
 """The reason for counts that were dropped from memory while the ledger could not be written."""
 
@@ -186,9 +188,7 @@ class Pending:
     def _add_parts(self, parts: PartReadings) -> None:
         series = replace(parts.series, software_version=None)
         if parts.covered_seconds > GAP_SECONDS:
-            for reading in replace(parts, series=series).readings():
-                for portion in by_interval(reading):
-                    self._add_counts(portion, recused=False)
+            self._add_late_parts(replace(parts, series=series).readings())
             return
         start = interval_of(parts.at)
         if series in self._part_sums and self._part_sums[series].at != start:
@@ -196,6 +196,12 @@ class Pending:
         if series not in self._part_sums:
             self._part_sums[series] = PartSums(series, start)
         self._part_sums[series].add(parts)
+
+    def _add_late_parts(self, readings: list[Reading]) -> None:
+        for reading in readings:
+            seconds = min(reading.covered_seconds, LATE_ROWS_MAX * INTERVAL_SECONDS // len(readings))
+            for portion in by_interval(replace(reading, covered_seconds=seconds)):
+                self._add_counts(portion, recused=False)
 
     def _settle_parts(self, series: Series) -> None:
         for reading in self._part_sums.pop(series).readings():

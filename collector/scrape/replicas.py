@@ -43,6 +43,17 @@ class _Replica(NamedTuple):
     """The highest sum of all counters that a page with this start time has had."""
     peak_rate: float | None = None
     """The fastest growth of a counter per second since the counters last fell, or None before two pages are compared."""
+    is_resumed: bool = False
+    """True if its baseline is from a checkpoint, and it has not been read since."""
+
+
+class SavedReplica(NamedTuple):
+    """What is kept of a replica across a restart. ``gone`` are the baseline's samples that its last ``page`` lacks."""
+
+    page: ProcessSnapshot
+    gone: dict[str, float]
+    seen_at: float
+    peak_rate: float | None
 
 
 class Replicas:
@@ -54,6 +65,30 @@ class Replicas:
         """For each value of a wavering start time, the one under which its process is known."""
         self._last_scrape_at = inf
         self._strangers = 0
+
+    def saved(self) -> list[SavedReplica]:
+        """Return the replicas whose baselines are exactly what the ledger has counted."""
+        saved = []
+        for replica in self._known.values():
+            # A burst may have found a new process whose first page is not stored yet.
+            is_stored = replica.baseline.counters.keys() >= replica.page.counters.keys()
+            if is_stored and not replica.pages_to_skip and not replica.is_resumed:
+                shown = replica.page.counts.counters
+                gone = {name: value for name, value in replica.baseline.counters.items() if shown.get(name) != value}
+                saved.append(SavedReplica(replica.page, gone, replica.seen_at, replica.peak_rate))
+        return saved
+
+    def resume(self, saved: SavedReplica) -> None:
+        """Take over a replica from before a restart."""
+        baseline = ScrapedPage(counters=saved.page.counts.counters | saved.gone)
+        self._known[saved.page.start] = _Replica(
+            baseline, saved.page, saved.seen_at, peak_rate=saved.peak_rate, is_resumed=True
+        )
+
+    def is_resumed(self, page: ProcessSnapshot) -> bool:
+        """Return True if this is the first page of a replica from before a restart."""
+        replica = self._replica_of(page)
+        return replica is not None and replica.is_resumed
 
     def is_indistinct(self, page: ProcessSnapshot) -> bool:
         """Return True if the page may be another replica's than its baseline, so that nothing can be counted."""
@@ -69,7 +104,7 @@ class Replicas:
         """Return True if a burst is needed before the page is counted: it is a new replica's, or counters jumped."""
         replica = self._replica_of(page)
         is_odd = replica is None or _has_fallen(replica.page, page) or _is_leap(replica.baseline, _total(page.counts))
-        return is_odd and not self.is_indistinct(page)
+        return (is_odd or self.is_resumed(page)) and not self.is_indistinct(page)
 
     def learn(self, pages: Sequence[ProcessSnapshot], at: float) -> None:
         """Learn the replicas from pages that were fetched one right after the other."""

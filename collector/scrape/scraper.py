@@ -9,6 +9,7 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable
+from typing import TypeGuard
 
 import aiohttp
 
@@ -18,6 +19,7 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import server_component
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
+from collector.scrape.checkpoint_files import CheckpointFiles
 from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
@@ -55,9 +57,11 @@ class Scraper:
         *,
         clock: Callable[[], float] = time.time,
         session: Callable[..., aiohttp.ClientSession] = http_session,
+        checkpoints: CheckpointFiles | None = None,
     ) -> None:
         """Create the scraper. ``session`` is the factory for its HTTP session."""
         self._session_factory = session
+        self._checkpoints = checkpoints
         self._config = config
         self._writer = writer
         self._metrics = metrics
@@ -91,6 +95,8 @@ class Scraper:
         """Scrape until cancelled."""
         if not self._readers:
             return
+        if self._checkpoints:
+            await self._checkpoints.resume([each for each in self._readers if _reads_a_page(each)], self._clock())
         timeout = aiohttp.ClientTimeout(total=self._config.scrape_timeout_seconds)
         connector = tcp_connector(limit=0, keepalive_timeout=60)
         cookies = aiohttp.DummyCookieJar()  # a load balancer's cookie would always lead to the same replica
@@ -113,6 +119,8 @@ class Scraper:
             try:
                 if reader.url:
                     await self._scrape(reader, session)
+                if self._checkpoints and _reads_a_page(reader):
+                    await self._checkpoints.save_if_due(reader, loop.time())
             except Exception:
                 logger.exception("scrape of %s failed", reader.target.name)
                 self._unreadable.record(reader.target.name, "internal_error", loop.time())
@@ -210,3 +218,8 @@ class Scraper:
         for zone, unobserved in self._gaps.pending():
             await self._writer.submit(ScrapeSubmission(zone=zone, unobserved=unobserved))
             self._gaps.mark_stored(zone, unobserved)
+
+
+def _reads_a_page(reader: ScrapeReader) -> TypeGuard[ServiceReader]:
+    """Return whether a reader has a service's own metrics page. Prometheus keeps the past itself."""
+    return type(reader) is ServiceReader

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas
+from collector.scrape.checkpoint import Checkpoint, without_stored
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
 from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
 from collector.scrape.metrics_page import PageReader, bound_of, without_bound
@@ -25,7 +26,7 @@ from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeResult
 from collector.scrape.replicas import INDISTINCT, Replicas
 from collector.scrape.statuses import commonest
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import PartReadings, Series, seconds_covered
+from fivenines_core.wire.series import COVERED_SECONDS_MAX, PartReadings, Series, seconds_covered
 from fivenines_core.wire.versions import VersionLimiter
 
 PARTS_PER_SECOND = 1000
@@ -51,6 +52,25 @@ class ServiceReader:
         self._page_reader = PageReader(counters)
         self._replicas = Replicas()
         self._versions = VersionLimiter()
+        self._stored_since_checkpoint: PartReadings | None = None
+
+    @property
+    def identity(self) -> str:
+        """The settings that decide what its counters mean, and where they are stored."""
+        config = self._config
+        meaning = (config.total, config.bad, config.excluded, config.part, config.parts_max, config.duration)
+        return repr((self.target.name, self.target.url, config.service, config.counted_by, *meaning))
+
+    def checkpoint(self, cursor: int) -> Checkpoint:
+        """Return its baselines, for the feed up to ``cursor``."""
+        return Checkpoint(cursor, self._replicas.saved())
+
+    def resume(self, checkpoint: Checkpoint, stored_since: PartReadings | None, now: float) -> None:
+        """Go on from a checkpoint, unless it is older than a count can cover, or the clock was set back."""
+        self._stored_since_checkpoint = stored_since
+        for replica in checkpoint.replicas:
+            if 0 < now - replica.seen_at < COVERED_SECONDS_MAX:
+                self._replicas.resume(replica)
 
     @property
     def limits(self) -> FetchLimits:
@@ -102,12 +122,23 @@ class ServiceReader:
         if process.counters and (missing := self.missing_labels(process.counters)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         since = self._replicas.counted_since(process, at)
+        stored = self._stored_since_checkpoint if self._replicas.is_resumed(process) else None
+        if stored:
+            since = max(since, stored.at)
         sampling = Sampling(self.observer, int(at), seconds_covered(since, at))
+        by_part = self.readings(self._increases_by_version(process, at), sampling)
+        if stored:
+            by_part, stored_left = without_stored(by_part, stored)
+            commit = partial(self._commit_resumed, process, at, stored_left)
         return ScrapeResult(
-            by_part=self.readings(self._increases_by_version(process, at), sampling),
+            by_part=by_part,
             warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if process.counters else "",
             commit=commit,
         )
+
+    def _commit_resumed(self, process: ProcessSnapshot, at: float, stored_left: PartReadings) -> None:
+        self._replicas.commit(process, at)
+        self._stored_since_checkpoint = stored_left
 
     def readings(
         self, increases_by_version: Mapping[str, Mapping[str, int]], sampling: Sampling
