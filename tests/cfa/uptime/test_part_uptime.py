@@ -1,6 +1,7 @@
 """A part is charged the outages of checks and its own failed requests, by the rules of its service."""
 
 import pytest
+from msgspec.structs import replace
 
 from cfa.parts.reading import read_part_counts
 from cfa.parts.summary import summary_of
@@ -164,3 +165,41 @@ async def test_a_tenants_own_outage_does_not_draw_it_into_the_next_one():
     rows = [servers(0, 2500, 500), servers(0, 200, 100, ELM)]
     later = outage("servers", 250, 300, 0.9, parts=naming("acme", start=250, end=300))
     assert await downtime(rows, [ELMS_OUTAGE, later]) == {"acme": 50, "elm": 100}
+
+
+async def test_a_part_without_requests_has_no_uptime_while_the_checks_pass():
+    assert (await parts_of(ELM_FAILS)).uptime("oak").uptime is None
+
+
+REVISED = replace(WATCHED, revised_at=START)
+ELM_IS_DEAD = [servers(interval, 0, 1, ELM) for interval in range(0, 20, 2)]
+
+
+async def test_a_quiet_part_that_is_dead_is_down_from_its_first_to_its_last_failure():
+    parts = await parts_of([*ELM_IS_DEAD, servers(22, 1, 0, ELM)], watched=REVISED)
+    (only,) = parts.timeline("elm").rows(START, END)
+    assert (only.kind, only.downtime_seconds, parts.uptime("elm").uptime_estimated) == ("estimated", 5400, True)
+
+
+@pytest.mark.parametrize(
+    ("rows", "watched", "seconds"),
+    [
+        pytest.param(ELM_IS_DEAD[:9], REVISED, 90, id="only nine"),
+        pytest.param([*ELM_IS_DEAD, servers(9, 1, 0, ELM)], REVISED, 100, id="a success between"),
+        pytest.param([*ELM_IS_DEAD[:9], servers(20, 0, 1, ELM)], REVISED, 100, id="twenty minutes apart"),
+        pytest.param([servers(0, 0, 10, ELM)], REVISED, 100, id="one burst"),
+        pytest.param(ELM_IS_DEAD, replace(WATCHED, revised_at=END), 100, id="before the upgrade"),
+    ],
+)
+async def test_other_failures_of_a_quiet_part_stay_scattered(rows, watched, seconds):
+    assert await downtime(rows, watched=watched) == {"elm": seconds}
+
+
+async def test_a_dead_parts_recorded_outage_is_not_charged_again():
+    recorded = outage("servers", 3000, 5500, 0.01, parts=naming("elm", start=3000, end=5500))
+    assert await downtime(ELM_IS_DEAD, [recorded], watched=REVISED) == {"elm": 5500 - 150}
+
+
+async def test_a_balancers_outage_spares_the_parts_without_a_request_in_the_hour():
+    rows = [servers(0, 100, 0, ELM), servers(10, 100, 0)]
+    assert await downtime(rows, [outage("clients", 6000, 6060, knows_parts=False)]) == {"acme": 60, "elm": 0}

@@ -10,6 +10,8 @@ from cfa.uptime.record import WatchedTime
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.totals import sum_rows
+from tests.cfa.detectors.checks.story import down
+from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.uptime.uptime_support import END, START, WATCHED, blip, clients, inventory_of, outage, row, servers
 
 
@@ -140,3 +142,17 @@ async def test_an_exclusion_of_one_part_leaves_the_other_parts_and_the_other_tim
     assert await downtime(rows, exclusions=exclusions) == 90 + 10
     assert await downtime([], [outage("servers", 0, 100, scope={"table": "shop/acme"})], exclusions=exclusions) == 70
     assert await downtime(rows) == 10  # history files have only the flag
+
+
+async def test_probes_that_were_refused_erase_no_real_failures():
+    watched = replace(WATCHED, refused_probes={"shop": {"checkout": [(START, START + 300)]}})
+    rows = [row(0, 0, 30), servers(0, 80 + 30, 20, "shop/checkout")]
+    assert await downtime(rows, watched=watched, probed_parts={"shop": "checkout"}) == 60
+
+
+@pytest.mark.parametrize(("status", "is_refused"), [(401, True), (302, True), (503, False)])
+def test_the_engine_notes_when_probes_are_refused(status, is_refused):
+    story = TrafficStory()
+    story.failure_of = lambda _: {"status": status}
+    story.play(3, checks=down("api"))
+    assert ("api" in story.evaluator.recorder.watched.refused_probes) == is_refused

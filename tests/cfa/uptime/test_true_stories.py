@@ -1,0 +1,79 @@
+"""From counts to rows: the engine's records and the ledger together give the true downtime."""
+
+import pytest
+
+from cfa.detectors.traffic import source_outages
+from tests.cfa.uptime.random_stories import errors, played
+from tests.cfa.uptime.true_story import Fault, TrueStory
+
+pytestmark = pytest.mark.slow
+WITH_BALANCER = {"servers": 10, "clients": 5}
+
+
+async def assert_true(story):
+    assert await story.downtime() == pytest.approx(dict(story.truth), rel=0.1, abs=10)
+
+
+async def test_standing_errors_count_beside_an_outage_with_retries():
+    await assert_true(TrueStory([Fault(0, 400, 0.08, ("cedar",)), Fault(100, 160, retries=8)]).play_until(400))
+
+
+async def test_a_blip_costs_its_time_and_not_its_retries():
+    story = TrueStory([Fault(100, 120, retries=10)], every={"servers": 2}).play_until(200)
+    (row,) = (await story.rows())["api"]
+    assert (row.kind, row.downtime_seconds, story.sent) == ("blip", pytest.approx(20, abs=3), [])
+
+
+async def test_overlapping_faults_of_two_tenants_are_two_rows_although_the_balancer_sees_one():
+    faults = [Fault(60, 260, parts=("birch",)), Fault(160, 260, parts=("cedar",))]
+    rows = await TrueStory(faults, every=WITH_BALANCER).play_until(330).rows()
+    assert [row.downtime_seconds for row in rows["api"] if row.kind == "outage"] == pytest.approx([60, 8], abs=2)
+    assert rows["acme"] == []
+
+
+@pytest.mark.parametrize("others", [Fault(150, 250, parts=("cedar",)), Fault(60, 250), Fault(0, 330, 0.003)])
+async def test_an_excluded_tenant_costs_nothing_whoever_else_fails(others):
+    story = TrueStory([Fault(60, 250, parts=("acme",)), others], every=WITH_BALANCER, excluded="acme")
+    await assert_true(story.play_until(330))
+
+
+async def test_a_balancers_outage_counts_for_every_tenant_also_behind_one_tenants_own():
+    faults = [Fault(40, 400, parts=("birch",)), Fault(200, 260, is_at_balancer=True)]
+    story = TrueStory(faults, every=WITH_BALANCER).play_until(450)
+    await assert_true(story)
+    (row,) = (await story.rows())["dune"]
+    assert row.summary == "estimated from failed requests that only the clients saw"
+
+
+async def test_slow_servers_never_charge_one_tenant_for_another():
+    story = TrueStory([Fault(130, 230, parts=("acme",))], every={"servers": 60, "clients": 2})
+    for second in range(140, 400, 20):
+        assert (await story.play_until(second).rows())["birch"] == []
+
+
+@pytest.mark.parametrize("every", [{"servers": 10}, WITH_BALANCER])
+async def test_twelve_unreadable_minutes_cost_twelve_minutes(every):
+    story = TrueStory([Fault(60, 780, parts=("birch",))], every=every)
+    story.unreadable = range(60, 780)
+    await assert_true(story.play_until(900))
+    assert all("estimated" in row.summary for row in (await story.rows())["birch"])
+
+
+async def test_an_outage_of_checks_within_a_late_count_is_charged_once():
+    story = TrueStory([Fault(100, 200, fails_checks=True)])
+    story.unreadable = range(60, 780)
+    await assert_true(story.play_until(900))
+
+
+async def test_a_crowd_of_tenants_shares_one_record_and_keeps_its_figures(monkeypatch):
+    monkeypatch.setattr(source_outages, "MAX_PART_OUTAGES", 2)
+    monkeypatch.setattr(source_outages, "MAX_NAMED_PARTS", 3)
+    tenants = dict.fromkeys(map(str, range(30)), 2)
+    faults = [Fault(60, 160, parts=("0", "1", "2")), Fault(60, 260, parts=("3", "4", "5"))]
+    story = TrueStory(faults, per_second=tenants).play_until(330)
+    await assert_true(story)
+    assert len(story.evaluator.recorder.outages["api"]) == 1
+
+
+async def test_a_random_story():
+    assert max(map(abs, (await errors(played(seed=1))).values())) <= 1

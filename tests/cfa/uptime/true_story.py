@@ -1,0 +1,154 @@
+"""Random requests through the real engine and the ledger's sums, beside the downtime that they truly amount to."""
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+
+import numpy as np
+
+from cfa.parts.reading import read_part_counts
+from cfa.services.reading import read_shares
+from cfa.uptime.book import UptimeBook
+from cfa.uptime.part_book import PartBook
+from cfa.uptime.planned import PlannedWork
+from fivenines_core.model.late_counts import by_interval
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
+from fivenines_core.wire.totals import sum_rows
+from fivenines_core.wire.traffic import UNSPLIT
+from tests.cfa.detectors.checks.story import Story
+from tests.cfa.detectors.traffic.story import COUNTED, ROLES
+from tests.cfa.world import START
+
+SERVICE = "api"
+PER_SECOND = {"acme": 30, "birch": 15, "cedar": 4, "dune": 1, "elm": 0.15}
+BALANCER = {"scrape": "10.0.0.2:9090", "total": "requests_total", "bad": 'code="500"'}
+
+
+@dataclass(frozen=True)
+class Fault:
+    """A ``share`` of the requests of some ``parts``, or of all, fails. Their callers make ``retries`` times as many."""
+
+    start: int
+    end: int
+    share: float = 1.0
+    parts: tuple[str, ...] = ()
+    retries: int = 1
+    is_at_balancer: bool = False
+    fails_checks: bool = False
+
+
+class TrueStory(Story):
+    """Servers count by tenant. If ``every`` has clients, they are a balancer that knows no tenants."""
+
+    def __init__(self, faults, *, every=None, per_second=PER_SECOND, excluded=None, seed=0) -> None:
+        self.every = every or {"servers": 10}
+        super().__init__({SERVICE: {"counters": COUNTED} | ({"clients": BALANCER} if "clients" in self.every else {})})
+        self.faults = faults
+        self.excluded = excluded
+        """A part that has planned work throughout."""
+        self.unreadable = range(0)
+        self.parts = list(per_second)
+        self._rates = np.array(list(per_second.values()))
+        self._random = np.random.default_rng(seed)
+        # Requests and failures are evenly spaced from a random phase, so that the truth has no noise of its own.
+        self._owed = self._random.random((3, len(self.parts)))
+        self._uncounted = {source: np.zeros((2, len(self.parts)), int) for source in ROLES}
+        self._counted_until = dict.fromkeys(ROLES, 0)
+        self._phases = {source: self._random.integers(seconds) for source, seconds in self.every.items()}
+        self._ledger = defaultdict(Counter)
+        self.truth = Counter()
+
+    def play_until(self, second: int) -> "TrueStory":
+        """Let time pass."""
+        while self.second < second:
+            faults = [each for each in self.faults if each.start <= self.second < each.end]
+            self._serve(faults)
+            for source, seconds in self.every.items():
+                is_read = source == "clients" or self.second not in self.unreadable
+                if self.second % 10 == 0:
+                    role, _ = ROLES[source]
+                    state = ScrapeState(target=f"api/{source}", zone="", role=role, up=is_read, at=START + self.second)
+                    self._receive("servers", targets=(state,))
+                if is_read and self.second % seconds == self._phases[source]:
+                    self._sample(source)
+            self.run(1, lambda _, faults=faults: any(each.fails_checks for each in faults))
+        return self
+
+    def _serve(self, faults) -> None:
+        retries, passed_on, answered = np.ones((3, len(self.parts)))
+        for fault in faults:
+            is_hit = np.isin(self.parts, fault.parts) if fault.parts else slice(None)
+            retries[is_hit] = np.maximum(retries[is_hit], fault.retries)
+            working = passed_on if fault.is_at_balancer else answered
+            working[is_hit] *= 1 - fault.share
+        requests = self._whole(0, self._rates * retries)
+        lost = self._whole(1, requests * (1 - passed_on))
+        failed = self._whole(2, (requests - lost) * (1 - answered))
+        self._uncounted["servers"] += [requests - lost - failed, failed]
+        self._uncounted["clients"] += [requests - lost - failed, lost + failed]
+
+        shares = (1 - passed_on * answered) * [part != self.excluded for part in self.parts]
+        self.truth.update(dict(zip(self.parts, shares.tolist(), strict=True)))
+        are_checks_down = any(fault.fails_checks for fault in faults)
+        self.truth[SERVICE] += 1 if are_checks_down else np.average(shares, weights=self._rates * retries)
+
+    def _whole(self, row: int, amounts):
+        whole, self._owed[row] = np.divmod(self._owed[row] + amounts, 1)
+        return whole.astype(int)
+
+    def _sample(self, source: str) -> None:
+        counts = {}
+        for outcome, row in zip((Outcome.SUCCESS, Outcome.SERVER_FAULT), self._uncounted[source].tolist(), strict=True):
+            by_part = zip(self.parts, row, strict=True) if source == "servers" else [(UNSPLIT, sum(row))]
+            if any(row):
+                counts[outcome] = {part: count for part, count in by_part if count}
+        _, vantage = ROLES[source]
+        parts = PartReadings(
+            series=Series(
+                vantage=vantage, host=f"api/{source}", zone="", operation=OperationClass.CHECK, table=SERVICE
+            ),
+            at=int(START) + self.second,
+            counts=counts,
+            covered_seconds=self.second + 1 - self._counted_until[source],
+        )
+        self._uncounted[source][:] = 0
+        self._counted_until[source] = self.second + 1
+        for reading in parts.readings():
+            for portion in by_interval(reading):
+                self._ledger[portion.series, interval_of(portion.at)].update(portion.counts)
+        if counts:
+            self._receive(source, by_part=(parts,))
+
+    def _receive(self, source: str, **fields) -> None:
+        _, vantage = ROLES[source]
+        at = START + self.second + 0.4
+        self._plan(
+            self.evaluator.step(FeedEntry(cursor=0, received_at=at, host="c", zone="", vantage=vantage, **fields))
+        )
+
+    async def totals(self, kind, start, end, parts):
+        """Respond as the ledger does."""
+        rows = [
+            IntervalRow(
+                series=series, start=at, version=1, counts=counts, excluded=series.table == f"api/{self.excluded}"
+            )
+            for (series, at), counts in self._ledger.items()
+            if start <= at < end and (parts != "failing" or counts[Outcome.SERVER_FAULT])
+        ]
+        return sum_rows(kind, rows)
+
+    async def rows(self) -> dict[str, list]:
+        """Return the rows of downtime of the service, and of each part."""
+        period = (interval_of(START), int(START) + self.second)
+        windows = [PlannedWork(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
+        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(period[0], windows), period[1])
+        await read_shares(book, self, *period)
+        parts = PartBook(book, await read_part_counts(self, book, [SERVICE], *period), SERVICE, period)
+        timelines = {SERVICE: book.timeline(SERVICE)} | {part: parts.timeline(part) for part in self.parts}
+        return {name: timeline.rows(*period) for name, timeline in timelines.items()}
+
+    async def downtime(self) -> dict[str, float]:
+        """Return the sum of those rows."""
+        return {name: sum(row.downtime_seconds for row in rows) for name, rows in (await self.rows()).items()}
