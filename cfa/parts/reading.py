@@ -65,7 +65,7 @@ async def _read_gaps(counts: PartCounts, ledger: LedgerSource, book: UptimeBook)
 
 async def _read_activity(counts: PartCounts, ledger: LedgerSource, book: UptimeBook, period: Span) -> None:
     """Find out which parts had requests around each outage that no part explains."""
-    times = []
+    times: list[Span] = []
     for service in counts.services:
         times += map(active_time, unexplained_outages(book, service, period))
     _, end = period

@@ -108,7 +108,7 @@ def _charge_scattered(
     # What only a balancer saw is in no tenant's counts.
     in_ledger = [piece for piece in pieces if piece.outage.estimate != "unexplained"]
     retried = [piece for piece in in_ledger if not _is_short_blip(piece.outage)]
-    charged = [*(piece.stretch for piece in in_ledger), *estimated]
+    charged = as_counted([*(piece.stretch for piece in in_ledger), *estimated], evidence.late_time)
 
     of_each_source = []
     upper_limits = []
@@ -149,7 +149,7 @@ def _charge_scattered(
 
     # 16. The downtime that is charged already is taken off, within the limits of steps 12 and 14.
     #     Checks are down 100–110, and 0–300 has 240 s: the interval adds 230 s.
-    failures = less_charged(scattered, as_counted(charged, evidence.late_time)).failures
+    failures = less_charged(scattered, charged).failures
     failures = at_most(failures, worst_shares(upper_limits))
     failures = worst_shares([failures, *lower_limits])
 

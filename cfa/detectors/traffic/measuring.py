@@ -18,6 +18,8 @@ from cfa.uptime.record import FailedRequests
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
+MIN_REQUESTS_FOR_SHARE = 20
+SUDDEN_CHANGE = 0.3
 MIN_REQUESTS_THROUGHOUT = 10
 """If a count has this many requests and no success, no part of its time was healthy."""
 
@@ -52,6 +54,17 @@ class KnownTimes(NamedTuple):
         if downtime_seconds / SAME_FAULT_FACTOR <= seen_seconds <= downtime_seconds * SAME_FAULT_FACTOR:
             return seen
         return [Stretch(since, until)]
+
+
+def sudden_changes(counts: CountTable) -> list[float]:
+    """Return the moments at which the failed share jumps. In a step across one, retries would outweigh healthy time."""
+    has_enough = counts.requests >= MIN_REQUESTS_FOR_SHARE
+    shares = counts.failed[has_enough] / counts.requests[has_enough]
+    is_jump = np.abs(np.diff(shares)) >= SUDDEN_CHANGE
+    # Replicas that are sampled in turn may simply differ.
+    follows = counts.since[has_enough][1:] >= counts.until[has_enough][:-1]
+    moments: list[float] = counts.since[has_enough][1:][is_jump & follows].tolist()
+    return moments
 
 
 class Steps:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import msgspec
 
 from cfa.detectors.traffic.count_table import Array, CountTable
-from cfa.detectors.traffic.measuring import KnownTimes, Steps
+from cfa.detectors.traffic.measuring import KnownTimes, Steps, sudden_changes
 from cfa.detectors.traffic.meter import Meter
 from cfa.detectors.traffic.report import WHOLE
 from cfa.statistics.spans import Span, Stretch
@@ -88,7 +88,8 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
         """Bring the cost up to date. Steps also end at ``other_edges``, so that simultaneous failures add up exactly."""
         start = self.settled.until
         minutes = map(float, range(ceil(start / MINUTE) * MINUTE, ceil(self.until), MINUTE))
-        inner = sorted(at for at in {*minutes, *other_edges, *known.edges} if start < at < self.until)
+        changes = {*other_edges, *known.edges, *sudden_changes(counts.subject)}
+        inner = sorted(at for at in {*minutes, *changes} if start < at < self.until)
         edges = [start, *inner, self.until]
 
         old_edges = [at for at in edges if at <= now - SETTLED_SECONDS]

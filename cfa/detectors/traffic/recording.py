@@ -80,12 +80,13 @@ class Recording(msgspec.Struct):
             # The others have failed since the client was last seen alone.
             whole.cost = Cost(min(whole.until, lone_client.alone_at))
             self._close(outages, WHOLE)
-        elif whole and WHOLE not in assigned:
-            new = [failure for part in assigned.keys() - outages.open.keys() for failure in assigned[part]]
-            has_dissolved_into_parts = any(failure.counted.since < whole.until for failure in new)
-            if has_dissolved_into_parts:
-                whole.cost = whole.settled
+        new = [failure for subject in assigned.keys() - outages.open.keys() for failure in assigned[subject]]
         for subject in sorted(outages.open.keys() - assigned.keys()):
+            # The whole may dissolve into parts, and suspected parts may turn out to fail like all others.
+            heirs = new if subject == WHOLE else assigned.get(WHOLE, ())
+            outage = outages.open[subject]
+            if any(heir.counted.since < outage.until for heir in heirs):
+                outage.cost = outage.settled
             self._close(outages, subject)
 
     def _close(self, outages: SourceOutages, subject: str) -> None:

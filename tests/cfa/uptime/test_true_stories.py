@@ -18,6 +18,11 @@ async def test_standing_errors_count_beside_an_outage_with_retries():
     await assert_true(TrueStory([Fault(0, 400, 0.08, ("cedar",)), Fault(100, 160, retries=8)]).play_until(400))
 
 
+async def test_tenants_that_were_only_suspected_leave_their_failures_to_the_outage_of_all():
+    story = TrueStory([Fault(100, 160, retries=8)]).play_until(220)
+    assert [outage.scope for outage in story.evaluator.recorder.outages["api"].values()] == [{}]
+
+
 async def test_a_blip_costs_its_time_and_not_its_retries():
     story = TrueStory([Fault(100, 120, retries=10)], every={"servers": 2}).play_until(200)
     (row,) = (await story.rows())["api"]

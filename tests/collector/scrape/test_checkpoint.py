@@ -14,7 +14,7 @@ from fivenines_core.wire.series import FeedEntry
 START = 1_800_000_000
 
 
-class Collector:
+class _Collector:
     """Scrapes processes that fail one request a second."""
 
     def __init__(self, folder):
@@ -51,7 +51,7 @@ class Collector:
 @pytest.fixture
 async def killed(tmp_path):
     """A collector that was killed after 90 s, half a minute after its last checkpoint."""
-    collector = Collector(tmp_path / "scraped")
+    collector = _Collector(tmp_path / "scraped")
     await collector.start(0)
     await collector.scrape(0, 30, 60, 80, 90)
     return collector
