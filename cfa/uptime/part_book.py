@@ -69,6 +69,8 @@ class PartBook:
         self._of_traffic = TrafficOutages([each for each in near if each.source != "checks"], evidence.requests)
         self._shared = replace(evidence, outages=[each for each in near if each.source == "checks"])
         self._unexplained = list(unexplained_outages(book, service, period))
+        self._needs_requests = period[1] > book.revised_at and not self._have_checks_failed()
+        """True if a part without requests has no uptime. Periods before the upgrade keep that of the checks."""
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period. An outage may name one before the ledger is read."""
@@ -88,7 +90,7 @@ class PartBook:
         counted = self._counts.requests_of(self._settings.name, part)
         requests = {source: own for source, own in counted.items() if TRAFFIC_SOURCES[source] in self._sources}
         has_requests = bool(requests) or self._is_named(part)
-        if not self.has_requests(part) and not self._have_checks_failed():
+        if not self.has_requests(part) and self._needs_requests:
             return Timeline(UptimeEvidence(service=self._settings.name))  # its name may be misspelt
         measured = self._of_traffic.measured_for(part)
         inferred = self._of_traffic.inferred_for(part, requests)

@@ -126,7 +126,7 @@ class WatchedTime(msgspec.Struct):
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
     revised_at: Timestamp | None = None
-    """When a release after 86820ba9 first read any traffic. Earlier counts keep the figures that they had."""
+    """The upgrade from 86820ba9 or earlier, or None until the first result. Earlier counts keep the figures they had."""
 
     def of_service(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service was watched, by any source."""

@@ -37,6 +37,7 @@ class UptimeRecorder:
 
     def record_report(self, at: float) -> None:
         """Record that a canary has reported. Reports at most ``BLIND_SECONDS`` apart join into one span."""
+        self._note_revision(at)
         # The span runs from the start of this second to ``at``, rounded to the nearest second.
         insert(self.watched.running, float(floor(at)), whole_second(at), max_gap=BLIND_SECONDS)
 
@@ -64,11 +65,15 @@ class UptimeRecorder:
 
     def record_traffic(self, service: str, since: float, until: float) -> None:
         """Count a service as watched in a time in which its servers or clients could be read."""
-        if self.watched.revised_at is None:
-            # After an upgrade, the current interval has counts from before it too.
-            is_upgrade = bool(self.watched.traffic)
-            self.watched.revised_at = interval_of(until) + INTERVAL_SECONDS if is_upgrade else interval_of(since)
+        self._note_revision(until)
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
+
+    def _note_revision(self, at: float) -> None:
+        watched = self.watched
+        if watched.revised_at is None:
+            # After an upgrade, the current interval has counts from before it too.
+            is_upgrade = watched.running or watched.traffic or watched.estimated_until
+            watched.revised_at = float(interval_of(at) + INTERVAL_SECONDS) if is_upgrade else NEVER
 
     def record_late_count(self, service: str, since: float, until: float) -> None:
         """Note that the failed requests of a time were counted only at its end."""

@@ -16,6 +16,7 @@ from fivenines_core.wire.totals import sum_rows
 from tests.cfa.uptime.uptime_support import ALWAYS, END, START, WATCHED, clients, inventory_of, outage, row, servers
 
 ELM = "shop/elm"
+REVISED = replace(WATCHED, revised_at=START)
 
 
 def naming(*parts, start=100, end=200):
@@ -71,7 +72,7 @@ async def test_an_outage_of_checks_is_charged_to_every_part_once():
 
 
 async def test_a_part_without_requests_has_the_checks_figure_or_none():
-    checked = await parts_of(ELM_FAILS, [outage("checks", 180, 220)])
+    checked = await parts_of(ELM_FAILS, [outage("checks", 180, 220)], watched=REVISED)
     assert checked.uptime("oak").downtime_seconds == 40
     unchecked = await parts_of(ELM_FAILS, watched=WatchedTime(traffic={"shop": ALWAYS}))
     assert (unchecked.uptime("oak").uptime, unchecked.uptime("acme").uptime) == (None, 1)
@@ -168,10 +169,9 @@ async def test_a_tenants_own_outage_does_not_draw_it_into_the_next_one():
 
 
 async def test_a_part_without_requests_has_no_uptime_while_the_checks_pass():
-    assert (await parts_of(ELM_FAILS)).uptime("oak").uptime is None
+    assert (await parts_of(ELM_FAILS, watched=REVISED)).uptime("oak").uptime is None
 
 
-REVISED = replace(WATCHED, revised_at=START)
 ELM_IS_DEAD = [servers(interval, 0, 1, ELM) for interval in range(0, 20, 2)]
 
 

@@ -32,7 +32,7 @@ async def test_a_blip_costs_its_time_and_not_its_retries():
 async def test_overlapping_faults_of_two_tenants_are_two_rows_although_the_balancer_sees_one():
     faults = [Fault(60, 260, parts=("birch",)), Fault(160, 260, parts=("cedar",))]
     rows = await TrueStory(faults, every=WITH_BALANCER).play_until(330).rows()
-    assert [row.downtime_seconds for row in rows["api"] if row.kind == "outage"] == pytest.approx([60, 8], abs=2)
+    assert [row.downtime_seconds for row in rows["api"] if row.kind == "outage"] == pytest.approx([60, 8], rel=0.1)
     assert rows["acme"] == []
 
 
