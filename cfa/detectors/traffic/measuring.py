@@ -61,6 +61,10 @@ def sudden_changes(counts: CountTable) -> list[float]:
     has_enough = counts.requests >= MIN_REQUESTS_FOR_SHARE
     shares = counts.failed[has_enough] / counts.requests[has_enough]
     is_jump = np.abs(np.diff(shares)) >= SUDDEN_CHANGE
+    # A change in the middle of a count shows as two smaller ones.
+    is_within_count = np.abs(shares[2:] - shares[:-2]) >= SUDDEN_CHANGE
+    is_jump[1:] |= is_within_count
+    is_jump[:-1] |= is_within_count
     # Replicas that are sampled in turn may simply differ.
     follows = counts.since[has_enough][1:] >= counts.until[has_enough][:-1]
     moments: list[float] = counts.since[has_enough][1:][is_jump & follows].tolist()
