@@ -19,6 +19,7 @@ from tests.worlds.world import Service
 
 RESPONSE_SECONDS = 0.02
 PROBED_SERVER = "server1"
+PROBE_CODES = {"ok": "200", "error": "500"}
 AGE_SECONDS = 3600
 """The processes have run for so long when the world begins."""
 
@@ -88,10 +89,11 @@ class Exporters:
             counters[_labels(service, name, "200")] += count.requests - count.failed
             counters[_labels(service, name, "500")] += count.failed
         if (source, host) == (SERVERS, PROBED_SERVER):
-            answers = [hit.answer for hit in self._record.hits if hit.service == service.name and since <= hit.at < at]
-            name = service.name if service.traffic.label == "route" else ""  # a probe belongs to no tenant
-            counters[_labels(service, name, "200")] += answers.count("ok")
-            counters[_labels(service, name, "500")] += answers.count("error")
+            for hit in self._record.hits:
+                if hit.service == service.name and since <= hit.at < at and hit.answer in PROBE_CODES:
+                    route = f"{service.name}/extra" if hit.target == "extra" else service.name
+                    name = route if service.traffic.label == "route" else ""  # a probe belongs to no tenant
+                    counters[_labels(service, name, PROBE_CODES[hit.answer])] += 1
         return +counters
 
     def _started_at(self, service: Service, source: str, host: str, at: float) -> float:

@@ -52,7 +52,9 @@ def test_only_the_last_48_half_hours_count():
 @pytest.mark.parametrize("parts", [(), ("acme",)])
 @pytest.mark.parametrize("is_ongoing", [False, True])
 def test_an_outage_is_not_usual(parts, is_ongoing):
-    shares = usual([{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts, is_ongoing=is_ongoing))
+    shares = usual(
+        [{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts, is_ongoing=is_ongoing)
+    )
     assert (shares.of("acme"), shares.of(WHOLE)) == (0, 0)
 
 
