@@ -56,9 +56,9 @@ class Coverage(msgspec.Struct):
     further_parts: list[str] = []
     """The latest few of the parts that failed after the first page. Each is worth an update, even if not a page."""
 
-    def follow(self, report: TrafficReport, checks: TotalFailure | None, told_at: float, now: float) -> None:
+    def follow(self, report: TrafficReport, checks: TotalFailure | None, paged_at: float, now: float) -> None:
         """Take in a tick. ``checks`` is the alert of the service's checks, if that would page by itself."""
-        told_at = now if self.told_at is None else max(self.told_at, told_at)
+        told_at = now if self.told_at is None else max(self.told_at, paged_at)
         self._forget_ended(report, checks, now)
         failures = [each for each in report.failures if not each.end_reason and not self._passes_over(each, now)]
         known = [failure for failure in failures if failure.key in self.covered]

@@ -24,7 +24,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
     told_at: Timestamp = NEVER
     """When it was last opened, updated or resolved by hand."""
     dead_parts: set[str] = set()
-    """The dead parts that it has named."""
+    """The dead parts since its last daily update. One that dies again and again is news only once."""
     moved_count: int | None = None
 
     def follow(self, service: str, report: StandingReport, routed_parts: AbstractSet[str], now: float) -> list[Alert]:
@@ -48,8 +48,10 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         self.alert.scope = {"service": service}
         routed = [scope_of_part(service, part) for part in report.parts if part in routed_parts]
         self.alert.failing = [self.alert.scope, *routed]
+        if now - self.told_at >= UPDATE_SECONDS:
+            self.dead_parts = set()
         self.told_at = now
-        self.dead_parts.update(part.name for part in newly_dead)
+        self.dead_parts.update(part.name for part in report.dead_parts)
         return []
 
     def _end(self, report: StandingReport, now: float) -> list[Alert]:

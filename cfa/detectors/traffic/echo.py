@@ -14,7 +14,7 @@ from cfa.detectors.traffic.report import WHOLE, Level
 from cfa.detectors.traffic.source import SourceTraffic
 from fivenines_core.wire.marks import Timestamp
 
-TOLERANCE = 0.15
+TOLERANCE = 0.08
 """Two sources do not count quite the same requests. Their shares may differ by this fraction, and by chance."""
 STANDARD_ERRORS = 3
 
@@ -27,7 +27,10 @@ class Echo(msgspec.Struct, frozen=True):
 
 
 def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: SourceTraffic) -> Echo | None:
-    """Return what explains a source's failure of the whole, which has this ``level``, or None if nothing does."""
+    """Return what explains a source's failure of the whole, which has this ``level``, or None if nothing does.
+
+    A failure that stops being an echo is dated anew, so that the page for the parts does not seem to cover it.
+    """
     whole = source.failures[WHOLE]
     if source.part_label == other.part_label:
         return None
@@ -42,6 +45,7 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
 
     # A slower source still shows a failure that the other has seen end.
     parts = tuple(other.subjects.failures) or echo.parts
+    # ``echo.until`` moves on while the later half of the time since then is explained. Otherwise that time grows.
     seconds = level.until - echo.until
     if not _has_surplus(source, other, level.until - seconds / 2, level.until, standard_errors=0):
         return Echo(parts, max(echo.until, level.until - seconds / 2))

@@ -14,7 +14,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.count_recovery import clear_ratio, rules_out
 from cfa.statistics.impact import IGNORED_BURST_SECONDS
 from cfa.statistics.objective import jeffreys_interval
-from cfa.statistics.shares import evidence_against
+from cfa.statistics.shares import evidence_against, is_clearly_worse
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -44,6 +44,7 @@ class Failure(msgspec.Struct, kw_only=True):
     """The lowest share at which its subject could fail when it began. Half of that counts as healthy."""
     sample_seconds: float
     """The time between two samples of its source."""
+    usual_share: float = 0.0
     counted: Tally = Tally()
     """The requests from its first to its latest failing count."""
     recent_share: float = 0.0
@@ -61,7 +62,10 @@ class Failure(msgspec.Struct, kw_only=True):
     is_due: bool = False
     """True once it has lasted for long enough to page."""
     acknowledged_at: Timestamp | None = None
-    """When somebody first acknowledged a page that covers it."""
+    acknowledged_share: float = 0.0
+    """When somebody first acknowledged it at about its present share, and that share."""
+    is_out_of_sight: bool = False
+    """True if its part is no longer told apart, and is too small to show in the whole."""
     statuses: dict[str, int] = {}
     """Its failed requests by status, such as ``HTTP 503``."""
     parts: set[str] = set()
@@ -72,7 +76,23 @@ class Failure(msgspec.Struct, kw_only=True):
     @property
     def healthy_share(self) -> float:
         """The share up to which its subject counts as healthy."""
+        # The limit stops at a tenth. A service of which 7 % always fail must still be able to recover from an outage.
+        if self.limit / 3 < self.usual_share < self.limit:
+            return (self.usual_share + self.limit) / 2
         return self.limit / 2
+
+    @property
+    def standing_share(self) -> float:
+        """The share that counts as usual once it has moved to the ticket. It must not creep up with the failure."""
+        return self.acknowledged_share or self.counted.share
+
+    def follow_acknowledgement(self, now: float, *, is_acknowledged: bool) -> None:
+        """Note whether its alert's latest page is acknowledged. Pages about other failures do not start its time anew."""
+        if is_clearly_worse(self.recent_share, self.acknowledged_share):
+            self.acknowledged_at = None
+        if is_acknowledged and self.acknowledged_at is None:
+            self.acknowledged_at = now
+            self.acknowledged_share = self.recent_share
 
     @property
     def seconds(self) -> float:

@@ -24,11 +24,12 @@ class LoneClient(msgspec.Struct):
         if clients is None or not clients.failures:
             self.name = None
             return
-        at_servers = sources["servers"].failures.values() if "servers" in sources else ()
+        servers = sources.get("servers") or SourceTraffic()
+        at_servers = {
+            subject: each for subject, each in servers.failures.items() if subject not in servers.subjects.muted
+        }
         # Among many tenants, one or another is often suspected for a moment.
-        do_servers_fail = "servers" in sources and (
-            sources["servers"].subjects.failures or WHOLE in sources["servers"].failures
-        )
+        do_servers_fail = any(subject == WHOLE or subject in servers.subjects.failures for subject in at_servers)
         if not do_servers_fail and (found := clients.places.lone_client(clients.counts, clients.healthy_share)):
             self.name = found
             self.alone_at = now
@@ -37,7 +38,7 @@ class LoneClient(msgspec.Struct):
             return
 
         # The client has failed for long enough to page. A blip elsewhere must not make use of that.
-        lengths = [failure.seconds for failure in at_servers]
+        lengths = [failure.seconds for failure in at_servers.values()]
         if seconds := clients.places.seconds_failing_beyond(self.name, clients.healthy_share):
             lengths.append(seconds)
         is_blip = bool(lengths) and max(lengths) < TRAFFIC_WAIT_SECONDS

@@ -82,7 +82,7 @@ class Places(msgspec.Struct):
         _, failures = self._counts("host")
         heard_from = Places(self.ticks[-LASTING_TICKS:])._counts("host").requests
         silent = {host for host in self.failing_hosts if host in in_service and host not in heard_from}
-        negligible = NEGLIGIBLE * failures.total()
+        negligible = NEGLIGIBLE * max(failures.values(), default=0)
         self.failing_hosts = sorted(silent | {host for host, count in failures.items() if count > negligible})
 
     def _counts(self, dimension: Dimension) -> _Counts:

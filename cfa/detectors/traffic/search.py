@@ -9,7 +9,7 @@ import numpy as np
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.count_table import Array, CountTable, Sums
 from cfa.detectors.traffic.dating import date, trace_back
-from cfa.detectors.traffic.failure import MISSING_TO_END, Failure
+from cfa.detectors.traffic.failure import MISSING_TO_END, MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, PagingRule, Policy, Verdicts
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.standing_out import Candidates
@@ -60,23 +60,27 @@ class Search:
     def run(self) -> None:
         """Judge the parts that stand out, then the whole without them, and then the other parts."""
         failures = self._subjects.failures
-        known = set(failures)
+        outside_whole = set(failures)
         candidates = self._failing_parts()
+
+        # 1. A part that is clearly worse than the others fails by itself, and leaves the whole.
         for candidate in candidates:
             if candidate.stands_out:
                 self._open(candidate)
-
         self._in_whole = self._subjects.in_whole(self._tick.table)
+
+        # 2. What is left of the service may fail too. A new failure of the whole has never included those parts.
         if WHOLE not in failures:
             self._judge_whole()
-            known |= failures.keys()
+            outside_whole = set(failures)
 
+        # 3. The other failing parts share that failure. If the whole is healthy, they need their own.
         alike = [each for each in candidates if not each.stands_out and each.is_met.any()]
         if whole := failures.get(WHOLE):
             whole.parts.update(each.subject for each in alike if each.subject not in whole.spared)
             self._split_off_parts(whole)
-            self._recount_whole(whole, departed=failures.keys() - known)
-        elif WHOLE not in self._subjects.suspects:  # or else the whole is about to fail, and they with it
+            self._recount_whole(whole, departed=failures.keys() - outside_whole)
+        elif WHOLE not in self._subjects.suspects:
             for candidate in alike:
                 self._open(candidate)
 
@@ -135,7 +139,8 @@ class Search:
     def _dated(self, candidate: _Candidate, window: int) -> Failure:
         tick = self._tick
         limit = float(candidate.limits[window])
-        failure = Failure(found_at=tick.at, limit=limit, sample_seconds=tick.sample_seconds)
+        usual_share = float(np.nan_to_num(self._subjects.usual_share(candidate.subject)))
+        failure = Failure(found_at=tick.at, limit=limit, usual_share=usual_share, sample_seconds=tick.sample_seconds)
         # The failure did not meet the rule before the new counts, so it is not much more than a window older than they.
         judged_until = min(self._end - TICK_SECONDS, tick.arrived.since.min())
         oldest = judged_until - WINDOWS[window].seconds - TICK_SECONDS - tick.sample_seconds
@@ -155,7 +160,7 @@ class Search:
     # --- Parts that leave a failure of the whole ---
 
     def _split_off_parts(self, whole: Failure) -> None:
-        """Give a failure of their own to the parts that have been muted, explain that of the whole, or outlast it."""
+        """Give a failure of their own to the parts that have been muted, explain that of the whole, or have not recovered with it."""
         table = self._tick.table
         mask = self._history.mask
         throughout = table.between(whole.counted.since, inf)
@@ -169,6 +174,7 @@ class Search:
 
         if whole.has_recovered:
             is_leaving |= mask(whole.parts) & self._have_failed_after(whole)
+            is_leaving |= self._have_given_up(whole)
 
         for part in self._history.parts_in(is_leaving & ~mask(self._subjects.failures)):
             self._split_off(part, whole)
@@ -182,6 +188,16 @@ class Search:
         is_unhealthy = own.share > WINDOWS[SHORTEST].least_part_share / 2
         have_failed: Array = is_unhealthy & is_beyond_chance & (own.failed >= MIN_FAILURES_TO_OUTLAST)
         return have_failed
+
+    def _have_given_up(self, whole: Failure) -> Array:
+        """Return the columns of the parts that have stopped making requests, if the whole only looks healthy for that."""
+        counted = whole.counted
+        during = self._tick.table.between(counted.since, counted.until)
+        afterwards = self._tick.table.between(counted.until, inf)
+        expected_failures = during.failed * (whole.quiet.until - counted.until) / (counted.until - counted.since)
+        is_silent: Array = self._in_whole & (afterwards.requests == 0) & (expected_failures >= MISSING_TO_SEEM_WELL)
+        had_most_failures = 2 * during.failed[is_silent].sum() > during.failed[self._in_whole].sum()
+        return is_silent if had_most_failures else np.zeros_like(is_silent)
 
     def _split_off(self, part: str, whole: Failure) -> None:
         counts = self._counts_of(part)

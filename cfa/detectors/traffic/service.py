@@ -79,7 +79,7 @@ class ServiceTraffic(msgspec.Struct):
         """Judge the counts that have arrived."""
         for name, source in self.sources.items():
             if name in service.part_labels:
-                source.follow_label(service.part_labels[name], now)
+                source.follow_label(service.part_labels[name], policy, now)
             _tick_source(source, policy, known, now)
         self.lone_client.follow(self.sources, now)
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
@@ -206,7 +206,7 @@ def _tick_source(source: SourceTraffic, policy: Policy, known: KnownOfService, n
     if suspect and WHOLE not in source.failures and clip(known.totally_down, suspect.traced_to, suspect.counted.until):
         suspect.traced_to = min(suspect.traced_to, *(since for since, _ in known.totally_down))
         subjects.forget_failed_requests({WHOLE: suspect})
-    if known.is_acknowledged:
-        for subject, failure in subjects.failures.items():
-            if failure.is_due and failure.found_at < now and subject not in subjects.muted:
-                failure.acknowledged_at = failure.acknowledged_at or now
+    for subject, failure in subjects.failures.items():
+        # The alert hears of a failure only after the tick in which it is found.
+        if failure.is_due and failure.found_at < now and subject not in subjects.muted:
+            failure.follow_acknowledgement(now, is_acknowledged=known.is_acknowledged)

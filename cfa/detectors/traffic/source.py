@@ -8,7 +8,7 @@ import msgspec
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
-from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, WINDOWS, Policy
+from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, Policy, serious_share
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.sample_counts import SampleCounts
@@ -16,7 +16,7 @@ from cfa.detectors.traffic.search import Search, Tick
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
-from cfa.incidents.removal import NO_RECENT_RESULTS
+from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
 from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -41,7 +41,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     statuses: dict[str, dict[str, int]] = {}
     """The failed requests since the last tick, by status and part."""
     aside: set[str] = set()
-    """The parts whose failed requests say nothing about a zone or a client, because they are always there."""
+    """The parts whose failed requests say nothing about a zone or a client, because they are muted or always there."""
     sample_lengths: list[float] = []
     """The longest count of each of the latest ticks."""
     requested_at: Timestamp = NEVER
@@ -94,7 +94,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Return whether it has no failure, and is read without showing requests, as behind a dead balancer."""
         return not self.has_failures and self._idle_seconds(self.requested_at, now) > TICK_SECONDS + self.sample_seconds
 
-    def follow_label(self, label: str, now: float) -> None:
+    def follow_label(self, label: str, policy: Policy, now: float) -> None:
         """Note the ``part`` setting. After a change, the whole goes on with the worst failure of the former parts."""
         if self.part_label not in (None, label):
             self.split_at = now
@@ -108,7 +108,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             good = max(worst.counted.good, round(everything.requests) - worst.counted.bad)
             worst.counted = msgspec.structs.replace(worst.counted, good=good)
             worst.recent_share = worst.counted.share
-            worst.limit = min(worst.limit, worst.counted.share)
+            worst.limit = float(serious_share(policy.allowed, WINDOWS[SHORTEST].seconds))
+            worst.is_out_of_sight = worst.counted.share < worst.limit
             subjects.failures[WHOLE] = worst
         subjects.keep_parts(subjects.history.mask([]))
 
@@ -129,7 +130,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         subjects = self.subjects
         if subjects.history.arriving:
             self._judge(subjects.history.take_arriving(), policy, now)
-        elif subjects.suspects and self._idle_seconds(self.requested_at, now) >= VANISHED_SECONDS:
+        elif now - self.requested_at >= VANISHED_SECONDS:
             subjects.suspects = {}
         self.hosts.forget_silent(now)
         if not self.has_failures:
@@ -142,7 +143,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         if self.requested_at == now:
             self.subjects.learn_usual_shares()
             self.subjects.history.condense()
-            self.aside = self.subjects.set_aside()
+            self.aside = self.subjects.set_aside() | self.subjects.muted
 
     def _judge(self, arrived: CountTable, policy: Policy, now: float) -> None:
         subjects = self.subjects
@@ -189,7 +190,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             subjects.record_end(subject, subjects.standing.pop(subject))
 
     def _count_statuses(self, now: float) -> None:
-        left_out = self.subjects.failures.keys() | self.subjects.muted | self.aside
+        left_out = self.subjects.failures.keys() | self.aside
         for subject, failure in self.failures.items():
             if failure.failed_at != now:
                 continue
@@ -213,7 +214,9 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         for subject, failure in self.subjects.failures.items():
             if self.misses_failing_host(failure):
                 continue
-            if failure.has_recovered:
+            if failure.is_out_of_sight:
+                reasons[subject] = NO_LONGER_WATCHED
+            elif failure.has_recovered:
                 reasons[subject] = RECOVERED if is_confirmed else NO_RECENT_RESULTS
             elif subject != WHOLE and self._has_no_requests(failure, now):
                 reasons[subject] = NO_RECENT_RESULTS

@@ -61,12 +61,13 @@ class StandingErrors(msgspec.Struct):
         self.reviewed_at = now
         self.moved_count = moved_count
         listed = []
-        is_undecided = False
+        is_undecided = False  # whether an empty list may be followed by a new ticket
         for name, source in sources.items():
             known = self.found_at.get(name, {})
             errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
             undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
-            is_undecided |= bool(undecided)
+            # A new ``part`` setting begins without counts.
+            is_undecided |= bool(undecided or errors) or now - source.split_at < HOUR_SECONDS
             self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
             for subject, each in errors.items():
                 if now - self.found_at[name][subject] >= _wait_seconds(each, source.subjects):
@@ -101,7 +102,7 @@ def _errors_of(
     for subject, failure in subjects.standing.items():
         counted = failure.counted
         if now - counted.until < DAY_SECONDS:
-            is_dead = counted.share >= DEAD_SHARE and counted.bad >= DEAD_FAILURES
+            is_dead = failure.recent_share >= DEAD_SHARE and counted.bad >= DEAD_FAILURES
             yield _Errors(name, subject, counted.bad, counted.share, counted.since, is_dead)
 
 
@@ -165,6 +166,5 @@ def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, everythi
     is_as_ever = failure.worked_at == NEVER if isnan(usual) else not is_clearly_worse(failure.counted.share, usual)
     if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False
-    has_grown = is_clearly_worse(failure.recent_share, failure.counted.share)
     shares = [everything.between(subjects.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]
-    return not has_grown and max(shares) < NEVER_USUAL_SHARE
+    return bool(max(shares) < NEVER_USUAL_SHARE)

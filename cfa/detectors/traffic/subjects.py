@@ -58,7 +58,10 @@ class Subjects(msgspec.Struct, kw_only=True):
     def usual_share(self, subject: str) -> float:
         """Return a subject's usual share, or NaN if it is unknown."""
         if failure := self.standing.get(subject):
-            return failure.counted.share
+            return failure.standing_share
+        # What has become usual for the whole is so for each of its parts.
+        if whole := self.standing.get(WHOLE):
+            return float(np.fmax(whole.standing_share, self.usual.of(subject)))
         return self.usual.of(subject)
 
     def set_aside(self) -> set[str]:
@@ -96,7 +99,9 @@ class Subjects(msgspec.Struct, kw_only=True):
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.
             dead = [part for part, run in self.runs.by_part.items() if whole.counted.share**run.count < OWN_RUN_CHANCE]
-            since[~self.history.mask([*self.failures, *dead])] = min(whole.traced_to, whole.counted.since)
+            since[~self.history.mask(self.failures.keys() | (set(dead) - whole.parts))] = min(
+                whole.traced_to, whole.counted.since
+            )
         for part in failures.keys() - {WHOLE}:
             since[self.history.columns[part]] = failures[part].traced_to
         self.history.forget_failures(since)
@@ -132,14 +137,17 @@ class Subjects(msgspec.Struct, kw_only=True):
             self.keep_parts(table.requests.any(axis=0) | self.history.mask([*self.failures, *self.suspects]))
 
     def _follow_spells(self) -> None:
+        """End a half hour. The shares of a spell become usual only if its subject has given up, or is flaky."""
         for subject, spell in list(self.spells.items()):
             if spell.current_share is None:
                 del self.spells[subject]
                 continue
             spell.shares = [*spell.shares, spell.current_share][-KEPT_HALF_HOURS:]
             spell.current_share = None
-            is_failing_again = subject in self.failures or subject in self.standing
-            if spell.has_given_up or spell.recoveries + is_failing_again >= FLAKY_FAILURES:
+            failure_count = spell.recoveries
+            if subject in self.failures or subject in self.standing:
+                failure_count += 1
+            if spell.has_given_up or failure_count >= FLAKY_FAILURES:
                 # It is a route that always fails, or that does so half the time.
                 self.usual.learn(subject, spell.shares)
                 spell.shares = []

@@ -247,3 +247,24 @@ def test_a_failing_tenant_does_not_explain_away_what_the_balancer_loses_of_the_o
     story.play(90, together(tenants_down("cedar"), failing(lost_at_balancer, source="clients")))
     assert story.evaluator.traffic.fault_of_part("api", "cedar") == "failing"
     assert story.evaluator.traffic.fault_of_part("api", "acme") == of_others
+
+
+@pytest.mark.slow
+def test_a_blip_before_a_source_became_unreadable_holds_back_no_later_all_clear():
+    story = started(every=10)
+    story.play(10, failing(1, source="clients"))
+    story.unreadable.add("clients")
+    story.play(310)
+    story.play(40, failing(1), down("api"))
+    story.play(50)
+    assert "resolve" in story.kinds()
+
+
+@pytest.mark.slow
+def test_a_dozen_failing_hosts_that_vanish_are_no_all_clear():
+    story = TrafficStory({"api": {"counters": COUNTED}}, every=10)
+    story.hosts = {f"{kind}{number}": 0.05 for kind in ("good", "bad") for number in range(12)}
+    story.play(60, lambda stream: stream.host.startswith("bad"))
+    story.hosts = {host: share for host, share in story.hosts.items() if host.startswith("good")}
+    story.play(60)
+    assert story.kinds() == ["trigger"]

@@ -83,3 +83,22 @@ def test_only_an_acknowledged_failure_of_under_a_tenth_moves_after_a_day(part, i
     assert len(story.headlines()) == 1
     story.serve(2 * HOUR, **{part: 1})
     assert story.headlines()[1:] == (["CLOSED"] if moves else [])
+
+
+def test_a_general_failure_that_has_moved_stays_quiet_and_an_outage_on_top_of_it_ends():
+    story = BusyService(sample_seconds=60)
+    story.serve(300, 0.07)
+    story.acknowledge()
+    story.serve(2 * HOUR, 0.07)
+    story.serve(120, 1)
+    story.serve(300, 0.07)
+    assert [line.split()[0] for line in story.headlines()] == ["PAGE", "CLOSED", "PAGE", "RESOLVED"]
+
+
+def test_an_acknowledgement_does_not_move_a_failure_that_has_grown_since():
+    story = BusyService(sample_seconds=30)
+    story.serve(300, elm=0.3)
+    story.acknowledge()
+    story.serve(600, elm=0.3)
+    story.serve(HOUR, elm=1)
+    assert [sent.notify for sent in story.about_pages()] == ["trigger", "trigger"]

@@ -6,7 +6,7 @@ import pytest
 
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
-from tests.cfa.detectors.traffic.busy_service import HOUR, PER_SECOND, BusyService
+from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
 from tests.cfa.world import START
 
 slow = pytest.mark.slow
@@ -162,3 +162,26 @@ def test_a_client_that_counts_attempts_does_not_hide_the_calls_of_another():
         repeated = replace(good, series=replace(attempts, level=Level.CALL))
         story.tick([good, repeated, PartReadings(series=calls, counts={Outcome.SERVER_FAULT: {"acme": 100}}, **sample)])
     assert story.headlines() == ["PAGE api: 50 % of requests fail"]
+
+
+@slow
+def test_most_tenants_that_fail_and_then_give_up_have_not_recovered():
+    story = BusyService({f"t{number}": 10 for number in range(10)})
+    story.background = 0
+    hit = [f"t{number}" for number in range(8)]
+    story.serve(30)
+    story.serve(100, **dict.fromkeys(hit, 1))
+    story.per_second |= dict.fromkeys(hit, 0)
+    story.serve(600)
+    assert story.headlines()[1:] == ["CLOSED"]
+    assert story.tickets() == []
+
+
+@slow
+def test_a_small_tenant_that_is_no_longer_told_apart_is_neither_back_nor_open_for_ever():
+    story = BusyService(PER_SECOND | {"tiny": 0.2})
+    story.serve(300, tiny=1)
+    story.restart({"api": story.settings | {"counters": BALANCER["clients"]}})
+    story.serve(300, tiny=1)
+    assert story.about_pages()[-1].incident.closed_reason == "no_longer_watched"
+    assert len(story.tickets()) == 1
