@@ -67,6 +67,8 @@ class ServiceReader:
 
     def resume(self, checkpoint: Checkpoint, stored_since: PartReadings | None, now: float) -> None:
         """Go on from a checkpoint, unless it is older than a count can cover, or the clock was set back."""
+        if stored_since and stored_since.has_overflowed:
+            return  # a part that was stored as ``other`` may now have its own name, and would be counted twice
         self._stored_since_checkpoint = stored_since
         for replica in checkpoint.replicas:
             if 0 < now - replica.seen_at < COVERED_SECONDS_MAX:

@@ -39,10 +39,10 @@ class OutageCounts(NamedTuple):
 
 
 class Cost(msgspec.Struct, frozen=True):
-    """What a failure has cost the service, and each part that it names, ``until`` some time."""
+    """What a failure has cost the service ``overall``, and each part that it names, ``until`` some time."""
 
     until: Timestamp
-    service: Meter = Meter()
+    overall: Meter = Meter()
     parts: dict[str, Meter] = {}
 
     def condensed(self) -> "Cost":
@@ -51,7 +51,7 @@ class Cost(msgspec.Struct, frozen=True):
             part: meter.condensed(MAX_PART_STRETCHES).with_inner_intervals_joined()
             for part, meter in self.parts.items()
         }
-        return Cost(self.until, self.service.condensed(MAX_STRETCHES), parts)
+        return Cost(self.until, self.overall.condensed(MAX_STRETCHES), parts)
 
 
 class TrafficOutage(msgspec.Struct, kw_only=True):
@@ -102,7 +102,7 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
         """Return the settled cost, extended by the steps between some edges."""
         steps = Steps(edges, counts.subject, counts.all_requests, self.failing, known)
         failed = counts.subject.failed
-        of_service = steps.stretches(counts.all_requests, failed, self.settled.service.latest_share)
+        of_service = steps.stretches(counts.all_requests, failed, self.settled.overall.latest_share)
         # A tenant that gives up during a general failure must not stay down for longer than the others.
         idle_limit = of_service if self.subject == WHOLE else ()
         parts = dict(self.settled.parts)
@@ -110,7 +110,7 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
             meter = parts.get(part, _UNMEASURED_PART)
             stretches = steps.stretches(own.requests, own.failed, meter.latest_share, idle_limit)
             parts[part] = meter.extended(stretches, steps.failed_requests(own.failed))
-        return Cost(edges[-1], self.settled.service.extended(of_service, steps.failed_requests(failed)), parts)
+        return Cost(edges[-1], self.settled.overall.extended(of_service, steps.failed_requests(failed)), parts)
 
     def settle(self) -> None:
         """Keep the cost as it is, because the counts behind it are gone."""
@@ -130,13 +130,13 @@ class TrafficOutage(msgspec.Struct, kw_only=True):
         )
         if self.is_lone_client:
             return record
-        stretches = self.cost.service.stretches
+        stretches = self.cost.overall.stretches
         share = sum(stretch.seconds for stretch in stretches) / max(1.0, self.cost.until - self.since)
         parts = {part: meter for part, meter in self.cost.parts.items() if meter.stretches}
         return msgspec.structs.replace(
             record,
             stretches=stretches,
-            failed=self.cost.service.failed,
+            failed=self.cost.overall.failed,
             summary=f"{failed_percent(share)} of requests failed",
             scope=self._scope(),
             is_blip=not (self.is_due or self.is_ongoing or self.incident),

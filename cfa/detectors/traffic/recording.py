@@ -162,7 +162,7 @@ class Recording(msgspec.Struct):
         stretches = []
         for name, outages in self.by_source.items():
             if name in counting:
-                stretches += added_up(each for one in outages.open.values() for each in one.cost.service.stretches)
+                stretches += added_up(each for one in outages.open.values() for each in one.cost.overall.stretches)
         return tuple(stretches)
 
     def downtime_of(self, part: str, sources: Sources, counting: Collection[str]) -> tuple[Stretch, ...]:

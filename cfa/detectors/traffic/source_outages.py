@@ -121,14 +121,14 @@ class SourceOutages(msgspec.Struct):
         until = outage.cost.until
         self.ended = [each for each in self.ended if each.until > until - REACH_SECONDS]
         if until > outage.since:
-            latest = stretches_between(outage.cost.service.stretches, until - KEPT_SECONDS, until)
+            latest = stretches_between(outage.cost.overall.stretches, until - KEPT_SECONDS, until)
             self.ended.append(EndedOutage(subject, outage.failing[0], until, tuple(latest)))
         return outage
 
     def latest_downtime(self, subject: str, now: float) -> list[Stretch]:
         """Return what a subject has cost the service of late, or else what all subjects have."""
         by_subject = [(each.subject, each.latest_stretches) for each in self.ended if each.until > now - KEPT_SECONDS]
-        by_subject += [(each.subject, each.cost.service.stretches) for each in self.open.values()]
+        by_subject += [(each.subject, each.cost.overall.stretches) for each in self.open.values()]
         chosen = [each for each in by_subject if each[0] == subject] or by_subject
         return added_up(stretch for _, stretches in chosen for stretch in stretches if stretch.end > now - KEPT_SECONDS)
 
