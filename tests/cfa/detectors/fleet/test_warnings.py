@@ -67,7 +67,7 @@ def test_a_warning_that_expires_is_no_all_clear_but_the_next_recovery_is():
     story.run(320, step=10)
     assert story.titles() == [
         "TICKET monitoring of shop from az2 has stopped",
-        "RESOLVED monitoring of shop from az2: closed for lack of results",
+        "CLOSED monitoring of shop from az2: closed for lack of results",
     ]
     assert not story.composed()[1].is_all_clear
     assert "Recovery was not confirmed" in story.composed()[1].lead
