@@ -76,6 +76,8 @@ class Coverage(msgspec.Struct):
         if news:
             self.news_at.append(now)
             told_at = now
+        if any(failure.is_general for failure in news):
+            self.further_parts = []  # they would seem to be the reason for this page
         for failure in news:
             self._cover(failure, is_further=True)
         self.told_at = told_at

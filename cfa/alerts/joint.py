@@ -118,7 +118,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
     def _leave_out_muted(self) -> None:
-        self.left_out |= {failure.key for failure in self.failures if failure.is_muted}
+        for failure in self.failures:
+            if failure.is_muted:
+                self.left_out.add(failure.key)
+                self.retrospect.leave_out(failure.part)
 
     def follow_coverage(
         self, alert: Alert, report: TrafficReport, checks: TotalFailure | None, told_at: float, now: float
@@ -170,6 +173,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self._record_failing(alert, fired)
         self._show_checks(alert, fired)
         if alert.is_failing:
+            if alert.traffic:
+                is_over = not any(failure.is_failing for failure in self.failures)
+                alert.traffic = replace(alert.traffic, is_over=is_over)
             self._update_scope(alert, [member for member in fired if member.is_failing])
             return False
 

@@ -29,6 +29,15 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
                 self.parts[part.name] = max(part.share, self.parts.get(part.name, 0.0))
             self.part_count = max(self.part_count, traffic.part_count, len(self.parts))
 
+    def leave_out(self, part: str) -> None:
+        """Forget a muted part, which the all-clear is not about."""
+        if part not in self.parts:
+            return
+        del self.parts[part]
+        self.part_count -= 1
+        if self.at_its_worst and self.at_its_worst.is_limited_to_parts:
+            self.at_its_worst = None
+
     def describe(self, latest: FailingTraffic) -> FailingTraffic:
         """Return the description for the all-clear."""
         traffic = latest

@@ -262,6 +262,9 @@ def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> 
         if service and service.part_labels:
             yield Fact("Seen by", "checks")
         return
+    if affected.traffic.is_over:
+        yield Fact("Earlier problem", how_requests_fail(affected.traffic))
+        return
     if affected.checks:
         yield Fact("Traffic", f"{how_requests_fail(affected.traffic)}, seen by {who_sees_it(affected.traffic)}")
     yield from traffic_facts(affected.traffic)

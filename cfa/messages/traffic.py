@@ -107,9 +107,16 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
         yield Fact("Concentrated in", ", ".join(places))
     if worst := outstanding_parts(traffic):
         yield Fact(f"Worst by {_label(traffic)}", worst)
-    if traffic.further_parts:
-        names = [shorten(name, MAX_NAME_CHARS) for name in traffic.further_parts]
-        yield Fact("Failed later", ", then ".join(names))
+    if later := _failed_later(traffic):
+        yield Fact("Failed later", ", then ".join(shorten(name, MAX_NAME_CHARS) for name in later))
+
+
+def _failed_later(traffic: FailingTraffic) -> Sequence[str]:
+    """Return the parts that failed after the first page, without those that are known to work again."""
+    failing = [part.name for part in _only_parts(traffic)]
+    if failing and len(failing) == traffic.part_count:
+        return [name for name in traffic.further_parts if name in failing]
+    return traffic.further_parts
 
 
 def first_step(traffic: FailingTraffic) -> str:

@@ -102,11 +102,11 @@ def _left_unwatched(troubles: Iterable[Trouble], unwatched: Sequence[str]) -> se
 def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
     """Return True if the trouble is that of a service whose checks have already found it down."""
     return any(
-        trouble.component in _components_of(service)
+        trouble.component in _components_of(affected.service)
         for incident in incidents
-        if incident.checks
-        and (incident.state, incident.severity, incident.category) == ("open", "page", "availability")
-        for service in incident.services
+        if (incident.state, incident.severity, incident.category) == ("open", "page", "availability")
+        for affected in incident.affected
+        if affected.checks
     )
 
 

@@ -26,12 +26,18 @@ def describe(
     lone_client: str | None,
 ) -> FailingTraffic:
     """Describe the open failures. ``tables`` has the counts of their sources."""
-    shown = _most_relevant(failures)
+    relevant = _most_relevant(failures)
+    shown = [failure for failure in relevant if not failure.echo_of] or relevant
     shares: dict[TrafficSource, float] = {}
     for failure in shown:
         shares[failure.source] = min(1.0, shares.get(failure.source, 0.0) + failure.share_of_all)
     worst_name = max(shares, key=lambda name: shares[name])
     main = max((each for each in shown if each.source == worst_name), key=lambda each: each.share_of_all)
+
+    # An echo also has the failed requests of parts that are muted, or have just recovered.
+    for failure in relevant:
+        if failure.echo_of:
+            shares.setdefault(failure.source, min(failure.share_of_all, shares[worst_name]))
 
     healthy = []
     for name in sorted(sources.keys() - shares.keys()):
@@ -62,7 +68,7 @@ def describe(
         healthy_sources=tuple(healthy),
         failures=sum(each.bad for each in counted),
         requests=sum(each.requests for each in counted),
-        status=_commonest_status(shown, sources),
+        status=_commonest_status(shown, sources) or _commonest_status(relevant, sources),
         part_label=label or next((source.part_label for source in sources.values() if source.part_label), ""),
         worst_parts=tuple(parts[:MAX_WORST_PARTS]),
         part_count=len(parts) if is_limited else 0,
@@ -134,7 +140,13 @@ def _commonest_status(failures: Sequence[TrafficFailure], sources: Sources) -> s
     statuses = Counter[str]()
     for failure in failures:
         statuses.update(sources[failure.source].failures[failure.part].statuses)
-    return max(statuses, key=lambda status: statuses[status], default="")
+    commonest_first = [status for status, _ in statuses.most_common()]
+    if not commonest_first:
+        return ""
+    # A balancer may count as ``HTTP 5xx`` what the servers know to be ``HTTP 503``.
+    commonest, *others = commonest_first
+    exact = (status for status in others if status.startswith(commonest.removesuffix("xx")))
+    return next((status for status in exact if statuses[status] > statuses[commonest] / 2), commonest)
 
 
 def _worst_first(shares: Iterable[FailedShare]) -> list[FailedShare]:

@@ -12,10 +12,14 @@ from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.report import WHOLE, Level
 from cfa.detectors.traffic.source import SourceTraffic
+from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.marks import Timestamp
 
 TOLERANCE = 0.08
 """Two sources do not count quite the same requests. Their shares may differ by this fraction, and by chance."""
+UNREAD_TOLERANCE = 0.4
+"""While the other source cannot be read, nobody sees the failing parts make more requests than before."""
+LAST_KNOWN_SECONDS = 120.0
 STANDARD_ERRORS = 3
 
 
@@ -68,10 +72,25 @@ def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, unti
     requests, failures = source.counts.between(since, until)
     if not requests:
         return False
-    # If the other source is the slower one, its latest counts stand for the same time.
     lag_seconds = max(0.0, until - other.hosts.complete_until(other.sample_seconds))
-    other_requests, other_failures = other.counts.between(since - lag_seconds, until - lag_seconds)
-    explained = min(1.0, other_failures / other_requests) if other_requests else 0.0
+    if lag_seconds > 2 * other.sample_seconds + TICK_SECONDS:
+        explained = _last_known_share(other)
+        tolerance = UNREAD_TOLERANCE
+    else:
+        # If the other source is the slower one, its latest counts stand for the same time.
+        other_requests, other_failures = other.counts.between(since - lag_seconds, until - lag_seconds)
+        explained = min(1.0, other_failures / other_requests) if other_requests else 0.0
+        tolerance = TOLERANCE
     variance = explained * (1 - explained)
     by_chance = standard_errors * sqrt(variance / requests)
-    return failures / requests - explained > max(source.healthy_share, TOLERANCE * variance, by_chance)
+    return failures / requests - explained > max(source.healthy_share, tolerance * variance, by_chance)
+
+
+def _last_known_share(source: SourceTraffic) -> float:
+    """Return the failed share of all requests before a source's counts stopped, and since its latest failure began."""
+    starts = [failure.counted.since for failure in source.subjects.failures.values() if failure.is_failing]
+    if not starts:
+        return 0.0
+    history = source.subjects.history
+    since = max(history.until - LAST_KNOWN_SECONDS, *starts)
+    return float(history.table().together().between(since, history.until).share)

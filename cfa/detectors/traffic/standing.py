@@ -22,6 +22,7 @@ from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, Tr
 MIN_FAILURES = 30
 ALLOWED_FACTOR = 2
 """A subject has standing errors with so many failed requests in a day, and so many times the allowed share."""
+STANDS_OUT_FACTOR = 2
 REVIEW_SECONDS = 60.0
 WAIT_SECONDS = 120.0
 """A subject is listed only after this long, so that a failure which is about to page gets no ticket first."""
@@ -134,7 +135,8 @@ def _report(listed: list[_Errors], sources: Mapping[TrafficSource, SourceTraffic
     for each in sorted(listed, key=lambda each: (not each.is_dead, -each.failed)):
         if each.subject != WHOLE:
             parts.setdefault(each.subject, each)
-    shares = [FailedShare(part, each.share, failures=each.failed) for part, each in parts.items()]
+    named = [each for each in parts.values() if each.is_dead or _stands_out(each, overall[each.source])]
+    shares = [FailedShare(each.subject, each.share, failures=each.failed) for each in named]
     description = FailingTraffic(
         since=min(each.since for each in listed),
         sources=tuple(FailedShare(name, float(overall[name].share)) for name in worst_first),
@@ -142,11 +144,18 @@ def _report(listed: list[_Errors], sources: Mapping[TrafficSource, SourceTraffic
         requests=round(overall[worst_first[0]].requests),
         part_label=next((sources[each.source].part_label or "" for each in parts.values()), ""),
         worst_parts=tuple(shares[:MAX_WORST_PARTS]),
-        part_count=len(parts),
+        part_count=len(named),
         is_standing=True,
     )
     dead = tuple(share for share in shares if parts[share.name].is_dead)
     return StandingReport(description=description, parts=tuple(parts), dead_parts=dead)
+
+
+def _stands_out(errors: _Errors, overall: Sums) -> bool:
+    """Return whether a part fails more than the others. If all fail alike, the largest is only the first to show it."""
+    failed_of_others = overall.failed - errors.failed
+    requests_of_others = max(1.0, overall.requests - errors.failed / errors.share)
+    return bool(errors.share >= STANDS_OUT_FACTOR * failed_of_others / requests_of_others)
 
 
 def _overall(subjects: Subjects, now: float) -> Sums:

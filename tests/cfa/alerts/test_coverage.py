@@ -1,5 +1,7 @@
 """A page covers only what its reader could know. Mutes and routes look at each failure."""
 
+import re
+
 import pytest
 
 from tests.cfa.detectors.checks.story import Story
@@ -201,3 +203,42 @@ def test_a_route_for_a_check_matches_a_wider_outage():
     story = Story(SHOP, cfa=routing(pay={"scope": {"endpoint": ["pay"]}}, shop={"tables": ["shop"]}))
     story.run(10, lambda _: True)
     assert {sent.destination for sent in story.sent} == {"log", "pay", "shop"}
+
+
+@slow
+@pytest.mark.parametrize("seed", range(3))
+def test_a_silenced_tenant_explains_the_balancers_errors_while_the_servers_cannot_be_read(seed):
+    story = BusyService(settings=BALANCER, seed=seed)
+    story.silence("dogwood")
+    story.serve(30)
+    story.serve(80, dogwood=1)
+    story.unreadable = {"servers"}
+    story.serve(900, dogwood=1)
+    assert story.headlines() == []
+    story.serve(70, dogwood=1, balancer=0.06)
+    assert len(story.pages()) == 1
+
+
+@slow
+def test_the_messages_about_a_tenant_have_no_figure_of_a_silenced_one():
+    story = BusyService(settings=BALANCER)
+    story.silence("acme")
+    story.serve(30)
+    story.serve(200, acme=1)
+    story.serve(100, acme=1, cedar=1)
+    story.serve(100, acme=1)
+    page, all_clear = map(story.text, story.about_pages())
+    assert re.search(r"\(\d+ s\): 100 % of its requests, 1[1-3] % of all; mostly HTTP 503", page)
+    assert "Problem: tenant cedar is down" in all_clear
+
+
+@slow
+def test_a_page_for_everybody_has_the_exact_status_and_not_the_news_of_the_page_before():
+    story = acknowledged(BALANCER, elm=1)
+    story.serve(70, elm=1, cedar=1)
+    story.acknowledge()
+    story.serve(70, 0.3, elm=1, cedar=1, balancer=0.01)
+    _, second, third = map(story.text, story.about_pages())
+    assert "Failed later: cedar" in second
+    assert "Failed later" not in third
+    assert "mostly HTTP 503" in third

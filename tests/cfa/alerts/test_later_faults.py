@@ -268,3 +268,16 @@ def test_a_dozen_failing_hosts_that_vanish_are_no_all_clear():
     story.hosts = {host: share for host, share in story.hosts.items() if host.startswith("good")}
     story.play(60)
     assert story.kinds() == ["trigger"]
+
+
+@pytest.mark.slow
+def test_a_page_for_a_further_check_does_not_call_a_recovered_tenant_down():
+    checks = [{"name": name, "get": f"http://api.example/{name}"} for name in ("login", "pay")]
+    story = started({"url": None, "checks": checks, "counters": COUNTED})
+    story.play(60, tenants_down("cedar"), checks=lambda probe: probe.check == "login")
+    story.acknowledge()
+    story.play(60, checks=lambda probe: probe.check == "login")
+    story.play(20, checks=down("api"))
+    page = story.text([sent for sent in story.to() if sent.notify == "trigger"][-1])
+    assert "Earlier problem: tenant cedar is down" in page
+    assert "Traffic:" not in page

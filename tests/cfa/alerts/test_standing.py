@@ -102,3 +102,11 @@ def test_an_acknowledgement_does_not_move_a_failure_that_has_grown_since():
     story.serve(600, elm=0.3)
     story.serve(HOUR, elm=1)
     assert [sent.notify for sent in story.about_pages()] == ["trigger", "trigger"]
+
+
+@pytest.mark.slow
+def test_errors_that_all_tenants_have_alike_are_not_blamed_on_the_largest():
+    story = BusyService({"acme": 2_000, "birch": 1_000})
+    story.serve(300)
+    (ticket,) = story.tickets()
+    assert story.text(ticket).splitlines()[0] == "TICKET api: standing errors"

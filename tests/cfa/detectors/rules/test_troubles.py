@@ -1,5 +1,6 @@
 """The troubles of fivenines itself: their incidents, their messages and the warning about the disk."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -84,6 +85,18 @@ def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, 
     site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
     assert site.wait(REST_OF_TEN_MINUTES) == while_down
     site.incidents[outage.id] = close_incident(outage, site.now, RESOLVED).incident
+    assert site.wait(3) == ["TICKET"]
+
+
+def test_the_checks_of_another_service_in_its_incident_do_not_explain_unreadable_counters():
+    story = Story({"shop": {}})
+    story.run(5)
+    story.run(60, down("shop"))
+    outage = story.sent[-1].incident
+    (shop,) = outage.affected
+    site = site_with_unreadable("api")
+    site.incidents[outage.id] = replace(outage, affected=(shop, replace(shop, service="api", checks=())))
+    site.unwatched = ["api"]
     assert site.wait(3) == ["TICKET"]
 
 

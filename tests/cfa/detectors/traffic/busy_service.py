@@ -6,7 +6,7 @@ import numpy as np
 
 from cfa.engine import handover
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, PartReadings, Series
+from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
 from tests.cfa.detectors.traffic.story import COUNTED, ROLES, TrafficStory
 from tests.cfa.world import START
 
@@ -24,6 +24,7 @@ class BusyService(TrafficStory):
         self.per_second = dict(per_second)
         self.background = 0.002
         self.always: dict[str, float] = {}
+        self.unreadable: set[str] = set()
         self.sample_seconds = sample_seconds
         self._random = np.random.default_rng(seed)
 
@@ -38,9 +39,8 @@ class BusyService(TrafficStory):
             good = arrived - self._random.binomial(arrived, shares)
             (service,) = self.config.cfa.inventory.services.values()
             by_source = {"servers": arrived, "clients": sent}
-            self.tick(
-                [self._sample_of(service, source, good, by_source[source] - good) for source in service.part_labels]
-            )
+            sources = [source for source in service.part_labels if source not in self.unreadable]
+            self.tick([self._sample_of(service, source, good, by_source[source] - good) for source in sources])
 
     def _sample_of(self, service, source, good, bad) -> PartReadings:
         def by_part(counts) -> Mapping[str, int]:
@@ -54,7 +54,7 @@ class BusyService(TrafficStory):
             series=Series(vantage=vantage, host="web", zone="", operation=OperationClass.CHECK, table=service.name),
             at=int(START) + self.second - 1,
             counts={Outcome.SUCCESS: by_part(good), Outcome.SERVER_FAULT: by_part(bad)},
-            statuses={"HTTP 503": by_part(bad)},
+            statuses={"HTTP 503" if source == "servers" else "HTTP 5xx": by_part(bad)},
             covered_seconds=self.sample_seconds,
         )
 
@@ -63,7 +63,11 @@ class BusyService(TrafficStory):
         at = START + self.second
         evaluator = self.evaluator
         evaluator.at = evaluator.feed_at = at
-        entry = FeedEntry(cursor=0, received_at=at, host="", zone="", vantage=Vantage.SERVER, by_part=tuple(samples))
+        roles = [ROLES[source][0] for source in self.unreadable]
+        targets = tuple(ScrapeState(target="api/web", zone="", role=role, up=False, at=at) for role in roles)
+        entry = FeedEntry(
+            cursor=0, received_at=at, host="", zone="", vantage=Vantage.SERVER, by_part=tuple(samples), targets=targets
+        )
         handover.ingest_traffic(evaluator, entry, at)
         self._plan(evaluator.triage.process_events(handover.tick_traffic(evaluator, at)) + evaluator.tick(at))
 
