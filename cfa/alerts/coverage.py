@@ -24,7 +24,8 @@ GROWN_FAILURES = 50
 GROWN_EVIDENCE = 12.0
 """A share is compared at each tick for hours, and must not seem to have grown by chance."""
 MANY_PARTS = 10
-"""The reader of a page for so many parts expects that others fail too, once they make requests."""
+SMALL_FRACTION = 0.1
+"""The reader of a page for so many parts expects that some small ones fail too, once they make requests."""
 MAX_FURTHER_PARTS = 3
 CHECKS = "checks"
 """The key of the alert of a service's checks, beside those of its traffic's failures."""
@@ -157,7 +158,8 @@ class Coverage(msgspec.Struct):
         # While nothing works, the servers may get no requests that could fail.
         if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)):
             return True
-        if len(known) >= MANY_PARTS and sum(each.source == failure.source for each in known) >= MANY_PARTS:
+        shares = [each.share_of_all for each in known if each.source == failure.source]
+        if len(shares) >= MANY_PARTS and failure.share_of_all <= SMALL_FRACTION * sum(shares):
             return True
         at_other_source = (each for each in known if each.part == failure.part)
         return any(not is_clearly_worse(failure.share, each.share) for each in at_other_source)

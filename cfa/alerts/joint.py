@@ -72,9 +72,12 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.alert = msgspec.structs.replace(leader, downtime=DowntimeMeter())
         leader.incident_id = None
 
-    def open(self, service: str, since: float) -> None:
+    def open(self, service: str, due: Sequence[TrafficFailure]) -> None:
         """Open an alert for the traffic alone."""
-        if self.last_outage:
+        first = min(due, key=lambda failure: failure.since)
+        since = first.since
+        # The previous alert has accounted for all that failed in its time, apart from muted parts.
+        if self.last_outage and not first.is_muted:
             _, ended_at = self.last_outage
             since = max(since, ended_at)
         self.alert = Alert(service=service, kind="chronic", severity="ticket", started_at=since, signs=[])

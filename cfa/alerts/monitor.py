@@ -264,7 +264,7 @@ class ServiceMonitor:
             if any(failure.severity == "page" for failure in due):
                 self.joint.take_over(outage)
         elif due:
-            self.joint.open(self.votes.service.name, min(failure.since for failure in due))
+            self.joint.open(self.votes.service.name, due)
 
     def follow_standing_errors(self, report: StandingReport, routed_parts: set[str], now: float) -> None:
         """Open, update or end the ticket for standing errors."""

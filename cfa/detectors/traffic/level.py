@@ -36,7 +36,9 @@ def shown_time(failure: Failure, counts: CountTable, complete_until: float) -> S
     latest_at = min(complete_until, failed_by)
     # Like the first count, the last may be partly healthy. It can show that the share has risen, but not that it fell.
     sure_until = min(latest_at, failed_after) if failed_after - began_by >= failure.sample_seconds else latest_at
-    throughout = _with_enough_requests(failure, counts, sure_until - counted.since, sure_until)
+    # A failure that was an echo at first is traced to the end of that.
+    seconds = max(SHOWN_SECONDS, sure_until - max(counted.since, failure.traced_to))
+    throughout = _with_enough_requests(failure, counts, seconds, sure_until)
     overall = counts.between(*throughout)
     if not overall.failed:
         return counted.since, counted.until

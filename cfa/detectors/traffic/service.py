@@ -121,9 +121,9 @@ class ServiceTraffic(msgspec.Struct):
         for subject, failure in source.failures.items():
             counts = subjects.counts_of(subject, table, in_whole)
             level = level_of(failure, counts, complete_until)
+            echo_of = self._follow_echo(name, level) if subject == WHOLE else ()
             shown = shown_time(failure, counts, complete_until)
             sums = counts.between(*shown)
-            echo_of = self._follow_echo(name, level) if subject == WHOLE else ()
             yield TrafficFailure(
                 source=name,
                 part=subject,

@@ -46,6 +46,7 @@ class StandingErrors(msgspec.Struct):
     """The subjects of one service that have standing errors."""
 
     found_at: dict[TrafficSource, dict[str, Timestamp]] = {}
+    first_reviewed_at: Timestamp | None = None
     reviewed_at: Timestamp = NEVER
     moved_count: int = 0
     """The number of failures that had moved here by then. The ticket follows a change of these at once."""
@@ -59,6 +60,7 @@ class StandingErrors(msgspec.Struct):
         # While the whole fails, its failed requests cannot be told from those that are always there.
         if not is_due or any(WHOLE in each.failures for each in sources.values()):
             return None
+        self.first_reviewed_at = self.first_reviewed_at or now
         self.reviewed_at = now
         self.moved_count = moved_count
         listed = []
@@ -67,8 +69,9 @@ class StandingErrors(msgspec.Struct):
             known = self.found_at.get(name, {})
             errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
             undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
-            # A new ``part`` setting begins without counts.
-            is_undecided |= bool(undecided or errors) or now - source.split_at < HOUR_SECONDS
+            # After an upgrade, and with a new ``part`` setting, an open ticket has no counts behind it at first.
+            counted_seconds = now - max(self.first_reviewed_at, source.split_at)
+            is_undecided |= bool(undecided or errors) or counted_seconds < HOUR_SECONDS
             self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
             for subject, each in errors.items():
                 if now - self.found_at[name][subject] >= _wait_seconds(each, source.subjects):

@@ -242,3 +242,39 @@ def test_a_page_for_everybody_has_the_exact_status_and_not_the_news_of_the_page_
     assert "Failed later: cedar" in second
     assert "Failed later" not in third
     assert "mostly HTTP 503" in third
+
+
+@slow
+@pytest.mark.parametrize(("per_second", "pages"), [(0.3, 1), (5, 2)])
+def test_a_page_for_a_shard_covers_a_tenant_without_earlier_requests_only_if_that_is_small(per_second, pages):
+    shard = {f"tenant{number}": 1 for number in range(12)}
+    story = BusyService({"acme": 90, "late": 0} | shard)
+    story.serve(30)
+    story.serve(60, **shard)
+    story.acknowledge()
+    story.serve(240, **shard)
+    story.per_second["late"] = per_second
+    story.serve(200, late=1, **shard)
+    assert len(story.pages()) == pages
+
+
+@slow
+def test_a_balancer_that_fails_beside_a_large_tenant_pages_with_its_new_share():
+    story = acknowledged(BALANCER, acme=1)
+    story.serve(200, acme=1)
+    story.serve(90, acme=1, balancer=0.16)
+    assert re.match("PAGE api: 5[5-9] % of requests fail", story.headlines()[1])
+
+
+@slow
+def test_a_tenant_that_outlasts_its_silence_and_anothers_page_keeps_its_start_and_its_cost():
+    story = BusyService()
+    story.serve(30)
+    story.serve(60, cedar=1, dogwood=1)
+    story.silence("cedar", 200)
+    story.serve(60, cedar=1, dogwood=1)
+    story.serve(300, cedar=1)
+    story.serve(60)
+    _, _, page, all_clear = map(story.text, story.about_pages())
+    assert "Cost so far: cedar 4 min" in page
+    assert re.search("back after (6 min 5|7 min)", all_clear)
