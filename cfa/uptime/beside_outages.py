@@ -36,9 +36,12 @@ from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between, whole_intervals
 
+MIN_RETRIED_SHARE = 0.1
+"""A milder outage causes too few retries to matter."""
+
 
 def uncounted(pieces: Iterable[Piece], counted: Sequence[RecordedOutage]) -> list[Stretch]:
-    """Return the downtime for which one source, which has the ``counted`` outages, has not counted the requests."""
+    """Return the downtime for which one source, which has the ``counted`` outages, has not counted the retries."""
     own = added_up(stretch for outage in counted for stretch in outage.stretches)
     is_counted: dict[str, bool] = {}
     stretches = []
@@ -50,7 +53,7 @@ def uncounted(pieces: Iterable[Piece], counted: Sequence[RecordedOutage]) -> lis
             stretches.append(stretch)
         elif outage.is_ongoing:  # the ledger is ahead of its record
             stretches += stretches_between([stretch], outage.ended_at - LATE_SECONDS, inf)
-    return stretches
+    return [stretch for stretch in stretches if stretch.share >= MIN_RETRIED_SHARE]
 
 
 def _counted_shares(outages: Iterable[RecordedOutage], counts: SourceCounts) -> dict[float, float]:
@@ -92,9 +95,9 @@ def without_counted(scattered: IntervalShares, outages: Sequence[RecordedOutage]
     return failures
 
 
-def standing_errors(counted: IntervalShares, outages: Iterable[Stretch], since: float) -> Failures:
-    """Return what the intervals near outages keep, from ``since`` on, of the errors that go on before and after."""
-    down = union(stretch.span for stretch in outages if stretch.end > since)
+def standing_errors(counted: IntervalShares, outages: Iterable[Stretch]) -> Failures:
+    """Return what the intervals near outages keep of the errors that go on before and after."""
+    down = union(stretch.span for stretch in outages)
     near = union(whole_intervals(start - LATE_SECONDS, end + LATE_SECONDS) for start, end in down)
     standing = []
     for first, stop in near:
@@ -102,7 +105,7 @@ def standing_errors(counted: IntervalShares, outages: Iterable[Stretch], since: 
         usual_share = min((value_at(counted.failures, start) for start in neighbours), default=0.0)
         if not usual_share:
             continue
-        for column in columns_between(counted.failures, max(first, since), stop):
+        for column in columns_between(counted.failures, first, stop):
             start, share = counted.failures[:, column]
             seen = _seen(counted, start)
             seconds_left = length(subtract(seen, down))

@@ -19,6 +19,7 @@ from cfa.uptime.excluded_parts import with_excluded_parts_apart
 from cfa.uptime.late_counts import LATE_SUMMARY, as_counted, split_off_late
 from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
 from cfa.uptime.ledger.interval_shares import IntervalShares, at_most, worst_shares
+from cfa.uptime.older_releases import with_earlier_figures
 from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
@@ -129,16 +130,17 @@ def _charge_scattered(
         # 11. If the clock is set back, an open outage moves with it, but the ledger's counts of it stay.
         #     Down 900–960, and then the clock is set to 60. The outage is now 0–60, and 900–1200 adds nothing.
         own = without_explained(IntervalShares(watched, failures), as_first_dated(outages, evidence.repeated_time))
+        of_each_source.append(own.failures)
 
         # 12. Errors that are there before and after an outage count beside it, whatever the next steps take off.
         #     Down 400–460, and a tenth fails in 0–300 and in 600–900. Then 300–600 adds at least a tenth of 240 s.
-        lower_limits.append(standing_errors(own, charged, since=evidence.revised_at))
+        lower_limits.append(standing_errors(own, charged))
 
         # 13. Callers retry. So if this source has no record of an outage, an interval within a minute of it adds
-        #     nothing, unless it has over 20 times the downtime, planned or not. A blip of under ten seconds is none.
+        #     nothing, unless it has over 20 times the downtime, planned or not. A blip of under ten seconds is none,
+        #     and neither is a share of under a tenth.
         #     Checks are down 100–110, and 0–300 has 150 s: only the 10 s count.
         own = without_explained(own, [*uncounted(retried, counted), *estimated])
-        of_each_source.append(own.failures)
 
         # 14. If it has a record, the interval adds at most the failed share of its other requests, for its other time.
         #     Down 100–160 with 6,000 failures, and 240 of the other 2,400 requests fail. That is a tenth of 240 s.
@@ -147,11 +149,13 @@ def _charge_scattered(
     # 15. In each interval, only the worse of servers and clients counts. Of 3 s and 6 s, that is 6 s.
     scattered = IntervalShares(watched, worst_shares(of_each_source))
 
-    # 16. The downtime that is charged already is taken off, within the limits of steps 12 and 14.
+    # 16. The downtime that is charged already is taken off, within the limits of steps 12 to 14.
     #     Checks are down 100–110, and 0–300 has 240 s: the interval adds 230 s.
     failures = less_charged(scattered, charged).failures
     failures = at_most(failures, worst_shares(upper_limits))
     failures = worst_shares([failures, *lower_limits])
+    of_outages = [*(piece.stretch for piece in retried), *estimated]
+    failures = with_earlier_figures(failures, evidence.revised_at, scattered, of_outages, charged)
 
     # 17. The failures of a late count are listed as an estimate.
     #     Nothing could be read in 0–600, and then all requests turn out to have failed. That is one row of 600 s.

@@ -71,9 +71,8 @@ class UptimeRecorder:
     def _note_revision(self, at: float) -> None:
         watched = self.watched
         if watched.revised_at is None:
-            # After an upgrade, the current interval has counts from before it too.
             is_upgrade = watched.running or watched.traffic or watched.estimated_until
-            watched.revised_at = float(interval_of(at) + INTERVAL_SECONDS) if is_upgrade else NEVER
+            watched.revised_at = float(interval_of(at)) if is_upgrade else NEVER
 
     def record_late_count(self, service: str, since: float, until: float) -> None:
         """Note that the failed requests of a time were counted only at its end."""
@@ -104,15 +103,21 @@ class UptimeRecorder:
     # --- Outages ---
 
     def load(self, outages: Iterable[RecordedOutage]) -> None:
-        """Add stored outages."""
+        """Add stored outages. Those of traffic that an older release left open end there, with their downtime."""
         for outage in outages:
-            self.outages.setdefault(outage.service, {})[outage.id] = outage
+            if outage.is_ongoing and outage.source != "checks" and not outage.failed:
+                self.record_outage(msgspec.structs.replace(outage, is_ongoing=False))
+            else:
+                self._keep(outage)
+
+    def _keep(self, outage: RecordedOutage) -> None:
+        self.outages.setdefault(outage.service, {})[outage.id] = outage
 
     def record_outage(self, outage: RecordedOutage) -> None:
         """Add or replace an outage. Those of checks come here once they have ended, and those of traffic as they grow."""
         for name in self._inventory.renames.all_names(outage.service):  # it may have begun under a former name
             self.outages.get(name, {}).pop(outage.id, None)
-        self.load([outage])
+        self._keep(outage)
         self._unsaved.append(outage)
 
     def record_late(self, late: RecordedOutage, open_outages: Iterable[RecordedOutage]) -> None:

@@ -39,7 +39,7 @@ class SameOutage:
         of_same_source = [record for record in self.records if record.source == later.source]
         if later.failed and later.knows_parts and of_same_source:
             return any(_are_one_fault(record, later) for record in of_same_source)
-        if later.failed and any(record.ended_at == later.started_at for record in of_same_source):
+        if later.failed and any(record.ended_at >= later.started_at for record in of_same_source):
             return True
         # The sources date an outage differently, so their records of a short one need not overlap.
         if later.source not in self.seen_by and later.incident and later.incident == self.incident:
@@ -57,6 +57,8 @@ class SameOutage:
 def _are_one_fault(earlier: RecordedOutage, later: RecordedOutage) -> bool:
     """Return whether two records of one source began together, or one continues the other, as at an upgrade."""
     began_together = later.started_at - earlier.started_at <= TOGETHER_SECONDS and later.overlaps(earlier)
+    if not earlier.failed:  # an older release's record, which was about all subjects
+        return later.started_at <= earlier.ended_at
     is_same_subject = earlier.scope.get("table") in (None, later.scope.get("table"))
     return began_together or (is_same_subject and earlier.ended_at == later.started_at)
 

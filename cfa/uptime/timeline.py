@@ -156,14 +156,15 @@ class Timeline:
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unplanned downtime of a period, in order. Scattered failures may lie on top of an outage."""
-        return sorted([*self.outage_stretches(start, end), *self._ledger_stretches("counted", start, end)])
+        return sorted([*self.outage_stretches(start, end), *self.ledger_stretches("counted", start, end)])
 
     def outage_stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unplanned downtime of a period without the scattered failures, in order."""
         recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_planned]
-        return sorted([*recorded, *self._ledger_stretches("estimated", start, end)])
+        return sorted([*recorded, *self.ledger_stretches("estimated", start, end)])
 
-    def _ledger_stretches(self, kind: str, start: float, end: float) -> Iterator[Stretch]:
+    def ledger_stretches(self, kind: str, start: float, end: float) -> Iterator[Stretch]:
+        """Yield the unplanned downtime of a period that is ``estimated``, or ``counted``."""
         for shares in self._charges.from_ledger:
             if shares.kind == kind:
                 yield from shares.unplanned.stretches([(start, end)])
@@ -221,7 +222,8 @@ class Timeline:
         if main.estimate or not main.failed:
             return main.summary
         # The row may have several tenants' records, or only a part of a balancer's.
-        share = sum(piece.stretch.seconds for piece in pieces) / (pieces[-1].stretch.end - pieces[0].stretch.start)
+        watched_seconds = length(clip(self.watched, pieces[0].stretch.start, pieces[-1].stretch.end))
+        share = sum(piece.stretch.seconds for piece in pieces) / watched_seconds
         summary = f"{failed_percent(round(share, 9))} of requests failed"
         return f"an estimated {summary}" if any(map(self._was_counted_late, pieces)) else summary
 

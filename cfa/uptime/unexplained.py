@@ -32,8 +32,26 @@ MIN_SECONDS = 1.0
 def _outages_without_parts(book: UptimeBook, service: str, period: Span) -> list[RecordedOutage]:
     """Return the outages of a period that count for uptime, and whose source knows no parts."""
     start, end = period
-    outages = book.evidence(service, book.sources_of(service)).outages
+    evidence = book.evidence(service, book.sources_of(service))
+    outages = list(evidence.outages)
+    for source, label in book.inventory.services[service].part_labels.items():
+        if evidence.late_time and not label and source in book.sources_of(service):
+            outages += _counted_late(_before_exclusions(book, service, source), source, period)
     return [each for each in outages if not each.knows_parts and start < each.ended_at and each.started_at < end]
+
+
+def _counted_late(timeline: Timeline, source: EvidenceSource, period: Span) -> Iterator[RecordedOutage]:
+    """Yield the failures that a source counted too late for the engine to record them."""
+    stretches = list(timeline.ledger_stretches("estimated", *period))
+    for start, end in union(stretch.span for stretch in stretches):
+        yield RecordedOutage(
+            id=f"late {source} {start}",
+            service=timeline.service,
+            source=source,
+            started_at=start,
+            stretches=tuple(stretches_between(stretches, start, end)),
+            knows_parts=False,
+        )
 
 
 def active_time(outage: RecordedOutage) -> Span:

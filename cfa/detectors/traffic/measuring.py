@@ -18,7 +18,8 @@ from cfa.uptime.record import FailedRequests
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-MIN_REQUESTS_FOR_SHARE = 20
+MIN_REQUESTS_FOR_SHARE = 5
+NEARLY_ALL = 0.9
 SUDDEN_CHANGE = 0.3
 MIN_REQUESTS_THROUGHOUT = 10
 """If a count has this many requests and no success, no part of its time was healthy."""
@@ -51,7 +52,10 @@ class KnownTimes(NamedTuple):
         # Spread over the whole count, a failure that a quicker source has timed would be charged beside itself.
         seen = stretches_between(self.by_quicker_source, since, until)
         seen_seconds = sum(stretch.seconds for stretch in seen)
-        if downtime_seconds / SAME_FAULT_FACTOR <= seen_seconds <= downtime_seconds * SAME_FAULT_FACTOR:
+        is_same_fault = downtime_seconds / SAME_FAULT_FACTOR <= seen_seconds <= downtime_seconds * SAME_FAULT_FACTOR
+        # The retries of a total outage make a long count look far worse than the quicker source has found it.
+        was_total = any(stretch.share >= NEARLY_ALL for stretch in seen)
+        if is_same_fault or (was_total and seen_seconds < downtime_seconds <= GAP_SECONDS):
             return seen
         return [Stretch(since, until)]
 

@@ -15,10 +15,6 @@ from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source_outages import EndedOutage, SourceOutages
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally
-from cfa.statistics.spans import Stretch
-from cfa.uptime.record import RecordedOutage
-from fivenines_core.model.formatting import failed_percent
-from fivenines_core.wire.traffic import TrafficSource
 
 Stored = dict[str, Any]
 _FAILURE, _REQUESTED_AT, _FAILED_AT = 3, 4, 5
@@ -88,43 +84,12 @@ def _without_parts(places: Stored) -> Stored:
 
 
 def _recording(service: Stored) -> Stored:
-    """End the open records with the downtime that they have. The failures that go on get new ones from there."""
+    """Note how far the open outages are on record. Those rows stay, and the failures that go on get new ones."""
     recording = Recording()
     for name, source in service["sources"].items():
         outage = source["outage"]
         if outage and outage["is_reported"]:
-            recording.ended.append(_record(outage, name, service["named"].get(name)))
             ended = EndedOutage(WHOLE, outage["since"], outage["until"])
             recording.by_source[name] = SourceOutages(name, ended=[ended])
     stored: Stored = msgspec.to_builtins(recording)
     return stored
-
-
-def _record(outage: Stored, source: TrafficSource, named: Stored | None) -> RecordedOutage:
-    stretches = _stretches(outage)
-    share = sum(stretch.seconds for stretch in stretches) / max(1.0, outage["until"] - outage["since"])
-    summary = f"{failed_percent(share)} of requests failed"
-    parts = {}
-    if outage["is_lone_client"]:
-        stretches = (Stretch(outage["since"], outage["until"], share=0.0),)
-        summary = "one client failed"
-    elif named:
-        parts = msgspec.convert(named["ended"], dict[str, tuple[Stretch, ...]])
-        for part, meter in named["meters"].items():
-            parts[part] += _stretches(meter)
-    return RecordedOutage(
-        id=outage["id"],
-        service=outage["service"],
-        source=source,
-        started_at=outage["since"],
-        stretches=stretches,
-        incident=outage["incident"],
-        summary=summary,
-        scope=outage["scope"] or {},
-        is_limited_to_parts=not outage["was_general"],
-        parts={part: own for part, own in parts.items() if own},
-    )
-
-
-def _stretches(measured: Stored) -> tuple[Stretch, ...]:
-    return tuple(Stretch(*each) for each in (*measured["settled"]["ended"], *measured["unsettled"]))

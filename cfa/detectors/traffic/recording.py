@@ -22,6 +22,7 @@ from cfa.uptime.record import RecordedOutage
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 Sources = Mapping[TrafficSource, SourceTraffic]
+MIN_BALANCER_BLIP_SECONDS = 5.0
 
 
 class Recording(msgspec.Struct):
@@ -59,6 +60,7 @@ class Recording(msgspec.Struct):
                 if outage.settled.until < outage.until:
                     known = self._known_times(outage, sources, totally_down, now)
                     outage.measure(outages.counts_of(outage, source.subjects, table), known, edges, now)
+                outage.is_notable |= _may_cost_every_part(outage, sources)
 
     def _follow_lone_client(self, service: str, outages: SourceOutages, clients: SourceTraffic, now: float) -> None:
         """Keep a single outage without downtime, however many parts the client calls."""
@@ -177,6 +179,12 @@ class Recording(msgspec.Struct):
             elif failure and part not in self.by_source[outage.source].open:  # it is one of a large crowd
                 stretches.append(Stretch(failure.counted.since, failure.counted.until, failure.counted.share))
         return tuple(stretches)
+
+
+def _may_cost_every_part(outage: TrafficOutage, sources: Sources) -> bool:
+    """Return whether it is a balancer's. No tenant's counts have those failures, so even a blip needs a record."""
+    seconds = sum(stretch.seconds for stretch in outage.cost.overall.stretches)
+    return not outage.knows_parts and seconds >= MIN_BALANCER_BLIP_SECONDS and any(map(knows_parts, sources.values()))
 
 
 def parts_counted_until(sources: Sources, now: float) -> float:

@@ -109,9 +109,10 @@ def are_inside(times: NDArray[np.int64], spans: Sequence[Span]) -> NDArray[np.bo
 
 
 def at_most(failures: Failures, limits: Failures) -> Failures:
-    """Return failures with no higher share than in ``limits``, which must have all of their intervals."""
-    shares = np.minimum(failures[SHARE], limits[SHARE, limits[START].searchsorted(failures[START])])
-    return np.array([failures[START, shares > 0], shares[shares > 0]])
+    """Return failures with no higher share than in ``limits``. An interval that is missing there is dropped."""
+    starts, own, of_limits = np.intersect1d(failures[START], limits[START], assume_unique=True, return_indices=True)
+    shares = np.minimum(failures[SHARE, own], limits[SHARE, of_limits])
+    return np.array([starts[shares > 0], shares[shares > 0]])
 
 
 def worst_shares(several: Sequence[Failures]) -> Failures:

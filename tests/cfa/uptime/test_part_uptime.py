@@ -203,3 +203,11 @@ async def test_a_dead_parts_recorded_outage_is_not_charged_again():
 async def test_a_balancers_outage_spares_the_parts_without_a_request_in_the_hour():
     rows = [servers(0, 100, 0, ELM), servers(10, 100, 0)]
     assert await downtime(rows, [outage("clients", 6000, 6060, knows_parts=False)]) == {"acme": 60, "elm": 0}
+
+
+@pytest.mark.parametrize(("of_elm", "of_acme"), [(0, 150), (500, 0)])
+async def test_a_balancers_late_count_is_charged_to_all_unless_a_tenant_explains_it(of_elm, of_acme):
+    rows = [clients(0, 500, 500, "shop/requests"), servers(0, 500, 0), servers(0, 0, of_elm, ELM)]
+    watched = replace(REVISED, late={"shop": [(START, START + 300)]})
+    seconds = await downtime(rows, watched=watched, part_labels={"servers": "tenant", "clients": ""})
+    assert seconds["acme"] == of_acme

@@ -50,6 +50,10 @@ async def test_a_balancers_outage_counts_for_every_tenant_also_behind_one_tenant
     assert row.summary == "estimated from failed requests that only the clients saw"
 
 
+async def test_a_balancers_blip_counts_for_every_tenant():
+    await assert_true(TrueStory([Fault(60, 80, is_at_balancer=True)], every=WITH_BALANCER).play_until(150))
+
+
 async def test_slow_servers_never_charge_one_tenant_for_another():
     story = TrueStory([Fault(130, 230, parts=("acme",))], every={"servers": 60, "clients": 2})
     for second in range(140, 400, 20):
