@@ -55,7 +55,7 @@ class Account:
         phrases = [
             f"{wording.exact(sum(seconds))} in {wording.counted(len(seconds), noun)}"
             for noun, seconds in remaining.items()
-            if seconds
+            if sum(seconds)
         ]
         if self.scattered_seconds:
             phrases.append(f"{wording.exact(self.scattered_seconds)} in scattered failed requests")

@@ -27,6 +27,12 @@ def test_an_outage_names_its_sources_and_scattered_failures_are_one_line():
     assert rest == "and 2 s in scattered failed requests"
 
 
+def test_outages_that_round_to_nothing_get_no_line():
+    (account,) = build_accounts(report_of([], [outage("servers", 0, 100), outage("servers", 900, 910, 0.01)]))
+    (row,), rest = account.rows(1)
+    assert (row.seconds, rest) == (100, "")
+
+
 def test_a_tenant_gets_no_verdict_and_is_not_published():
     of_tenant = outage("servers", 0, 100, summary="tenant birch fails", scope={"table": "shop/birch"})
     report = report_of([servers(0, 9, 1, "shop/birch"), clients(0, 50, 50, "birch")], [of_tenant])
