@@ -105,6 +105,12 @@ def test_12_standing_errors_count_beside_an_outage_from_the_upgrade_on(revised_a
     assert downtime(outages=[outage("checks", 400, 460)], requests=requests, revised_at=revised_at) == 120 + beside
 
 
+def test_12_an_outages_start_before_the_upgrade_is_no_standing_error():
+    pieces = [outage("servers", start, end) for start, end in ((535, 705), (705, 890), (890, 985))]
+    requests = {SERVERS: SourceCounts(chunks=[interval(65, 300), interval(300, 600), interval(85, 900)])}
+    assert downtime(outages=pieces, requests=requests, revised_at=900) == pytest.approx(450)
+
+
 def test_13_an_outage_explains_its_retries():
     assert downtime(outages=[outage("checks", 100, 110)], requests={SERVERS: counted(150)}) == 10
 
