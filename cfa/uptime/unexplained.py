@@ -14,6 +14,7 @@ import msgspec
 from cfa.statistics.spans import Span, Stretch, added_up, seconds_between, stretches_between, union
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.interval_shares import NO_FAILURES
+from cfa.uptime.lost_requests import max_lost_seconds
 from cfa.uptime.record import OTHER_SOURCE, RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from cfa.uptime.timeline import Timeline
@@ -24,8 +25,12 @@ ACTIVE_SECONDS = 3_600
 """A part is charged if it had requests in an outage, or in this time before it."""
 TOLERANCE = 0.5
 """Two sources do not count quite the same requests. A share is clearly higher if it is higher by this fraction."""
+SAME_REQUESTS_TOLERANCE = 0.1
+"""This is enough if the ledger shows that they do count the same requests."""
 MIN_CONFIRMED = 0.5
 """The sums over the whole outage must confirm this fraction of the difference. Less is a matter of dating."""
+MIN_LOST = 0.1
+"""Lost requests must account for this fraction of it. Otherwise a tenant's retries have inflated a slow sample."""
 MIN_SECONDS = 1.0
 
 
@@ -67,15 +72,17 @@ def unexplained_outages(book: UptimeBook, service: str, period: Span) -> Iterato
         own = [outage for outage in outages if outage.source == source]
         balancer = _before_exclusions(book, service, source)
         servers = _before_exclusions(book, service, OTHER_SOURCE[source])
+        balancer_counts = book.evidence(service, [source]).requests.values()
+        server_counts = book.evidence(service, [OTHER_SOURCE[source]]).requests.values()
         # The servers may have counted the same failures a minute later, or only as scattered ones.
         for start, end in union(
             whole_intervals(each.started_at - LATE_SECONDS, each.ended_at + LATE_SECONDS) for each in own
         ):
             together = [outage for outage in own if start <= outage.started_at < end]
             compared = (start, min(end, counted_until))
-            yield from _compare(
-                together, balancer.stretches(*compared), added_up(servers.stretches(*compared)), compared
-            )
+            of_servers = added_up(servers.stretches(*compared))
+            lost_seconds = max_lost_seconds(balancer_counts, server_counts, compared)
+            yield from _compare(together, balancer.stretches(*compared), of_servers, compared, lost_seconds)
 
 
 def _before_exclusions(book: UptimeBook, service: str, source: EvidenceSource) -> Timeline:
@@ -85,11 +92,23 @@ def _before_exclusions(book: UptimeBook, service: str, source: EvidenceSource) -
 
 
 def _compare(
-    outages: Sequence[RecordedOutage], of_balancer: Sequence[Stretch], of_servers: Sequence[Stretch], compared: Span
+    outages: Sequence[RecordedOutage],
+    of_balancer: Sequence[Stretch],
+    of_servers: Sequence[Stretch],
+    compared: Span,
+    lost_seconds: float | None,
 ) -> Iterator[RecordedOutage]:
-    worse = [_clearly_worse(stretches_between(outage.stretches, *compared), of_servers) for outage in outages]
+    explained_seconds = sum(each.seconds for each in of_servers)
+    extra_seconds = sum(each.seconds for each in of_balancer) - explained_seconds
+    recorded = [stretches_between(outage.stretches, *compared) for outage in outages]
+    # Behind a large tenant's failure, a balancer's own raises the share by little. Only the counts can prove it then.
+    if lost_seconds is not None and extra_seconds < explained_seconds:
+        if lost_seconds < MIN_LOST * extra_seconds:
+            return
+        worse = [_worse_at_the_time(stretches, of_servers) for stretches in recorded]
+    else:
+        worse = [_clearly_worse(stretches, of_servers) for stretches in recorded]
     apparent_seconds = sum(each.seconds - seconds_between(of_servers, *each.span) for some in worse for each in some)
-    extra_seconds = sum(each.seconds for each in of_balancer) - sum(each.seconds for each in of_servers)
     if apparent_seconds < MIN_SECONDS or extra_seconds < MIN_CONFIRMED * apparent_seconds:
         return
     confirmed = min(1.0, extra_seconds / apparent_seconds)
@@ -106,6 +125,16 @@ def _compare(
                 estimate="unexplained",
                 summary=f"estimated from failed requests that only the {outage.source} saw",
             )
+
+
+def _worse_at_the_time(stretches: Sequence[Stretch], of_servers: Sequence[Stretch]) -> list[Stretch]:
+    """Return those of an outage's stretches that are worse than what the servers saw in the same time."""
+    worse = []
+    for stretch in stretches:
+        explained = seconds_between(of_servers, *stretch.span) / (stretch.end - stretch.start)
+        if stretch.share > explained + SAME_REQUESTS_TOLERANCE * explained * (1 - explained):
+            worse.append(stretch)
+    return worse
 
 
 def _clearly_worse(stretches: Sequence[Stretch], of_servers: Sequence[Stretch]) -> list[Stretch]:

@@ -54,6 +54,24 @@ async def test_a_balancers_blip_counts_for_every_tenant():
     await assert_true(TrueStory([Fault(60, 80, is_at_balancer=True)], every=WITH_BALANCER).play_until(150))
 
 
+@pytest.mark.parametrize(("start", "end", "share"), [(150, 270, 0.3), (100, 300, 0.1), (240, 360, 0.3), (200, 290, 1)])
+async def test_a_balancers_failure_counts_behind_that_of_the_largest_tenant(start, end, share):
+    faults = [Fault(40, 300, parts=("acme",)), Fault(start, end, share, is_at_balancer=True)]
+    await assert_true(TrueStory(faults, every=WITH_BALANCER).play_until(420))
+
+
+async def test_a_tenants_retries_at_a_slow_balancer_cost_the_others_nothing():
+    story = TrueStory([Fault(200, 520, parts=("acme",), retries=8)], every={"servers": 10, "clients": 60})
+    assert (await story.play_until(660).rows())["birch"] == []
+
+
+@pytest.mark.parametrize("every", [{"servers": 10}, WITH_BALANCER])
+async def test_one_tenant_recovers_and_another_fails_while_the_servers_are_unreadable(every):
+    story = TrueStory([Fault(60, 300, parts=("cedar",)), Fault(200, 480, parts=("dune",))], every=every)
+    story.unreadable = range(140, 360)
+    await assert_true(story.play_until(540))
+
+
 async def test_slow_servers_never_charge_one_tenant_for_another():
     story = TrueStory([Fault(130, 230, parts=("acme",))], every={"servers": 60, "clients": 2})
     for second in range(140, 400, 20):
