@@ -51,6 +51,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     """The failing parts that the incident lists."""
     left_out: set[str] = set()
     """The keys of the muted failures that the alert is not about, because something else has failed beside them."""
+    is_only_about_muted: bool = False
+    """True while all that has failed since the alert opened is muted."""
     coverage: Coverage = msgspec.field(default_factory=Coverage)
     retrospect: Retrospect = msgspec.field(default_factory=Retrospect)
     ends: list[_End] = []
@@ -76,6 +78,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Open an alert for the traffic alone."""
         first = min(due, key=lambda failure: failure.since)
         since = first.since
+        self.is_only_about_muted = all(failure.is_muted for failure in due)
         # The previous alert has accounted for all that failed in its time, apart from muted parts.
         if self.last_outage and not first.is_muted:
             _, ended_at = self.last_outage
@@ -93,8 +96,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     def follow_traffic(self, alert: Alert, report: TrafficReport, routed_parts: AbstractSet[str]) -> None:
         """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
-        if any(failure.severity == "page" and not failure.is_muted for failure in self.failures):
-            self._leave_out_muted()
+        if unmuted := [failure for failure in self.failures if failure.severity == "page" and not failure.is_muted]:
+            # An echo is as old as the muted parts in it.
+            own = [failure for failure in unmuted if not failure.echo_of] or unmuted
+            self._leave_out_muted(min(max(failure.since, failure.traced_to) for failure in own))
         elif self.left_out:
             # A balancer's echo is muted only once the last part that is not has recovered.
             self.left_out |= {failure.key for failure in self.failures if failure.is_muted and failure.echo_of}
@@ -120,7 +125,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if current:
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
-    def _leave_out_muted(self) -> None:
+    def _leave_out_muted(self, since: float) -> None:
+        """Make the alert one about the failures that are not muted, of which the first began at ``since``."""
+        if self.is_only_about_muted:
+            self.is_only_about_muted = False
+            self.retrospect.unmuted_since = since
         for failure in self.failures:
             if failure.is_muted:
                 self.left_out.add(failure.key)
@@ -172,7 +181,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.checks_up_since = max(self.checks_up_since, member.recovered_at or NEVER)
             if member.severity == "page":
                 _page(alert, member.reason)
-                self._leave_out_muted()
+                self._leave_out_muted(member.started_at)
         self._record_failing(alert, fired)
         self._show_checks(alert, fired)
         if alert.is_failing:
@@ -284,6 +293,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.last_outage = (alert.started_at, alert.ended_at or alert.started_at)
         self.alert = None
         self.left_out = set()
+        self.is_only_about_muted = False
         self.coverage = Coverage()
         self.retrospect = Retrospect()
         self.ends = []

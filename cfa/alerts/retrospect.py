@@ -7,6 +7,7 @@ import msgspec
 
 from cfa.detectors.traffic.report import MAX_WORST_PARTS
 from cfa.messages.traffic import named_parts
+from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 
 MUCH_WORSE_FACTOR = 2
@@ -19,6 +20,8 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     parts: dict[str, float] = {}
     """The highest share of each part that messages have named."""
     part_count: int = 0
+    unmuted_since: Timestamp | None = None
+    """The start of the first failure that was not muted, if the alert began with muted parts."""
 
     def add(self, traffic: FailingTraffic) -> None:
         """Take in the description of a tick."""
@@ -43,6 +46,7 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
         traffic = latest
         if self.at_its_worst and self.at_its_worst.share > MUCH_WORSE_FACTOR * latest.share:
             traffic = self.at_its_worst
+        traffic = replace(traffic, unmuted_since=self.unmuted_since)
         if not self.parts or (traffic.only_part and self.part_count == 1):
             return traffic
         parts = [FailedShare(name, share) for name, share in self.parts.items()]

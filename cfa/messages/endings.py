@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
-from cfa.incidents.incident import CENTRE_CUT_OFF
+from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation, latest_start, went_down_at
@@ -73,6 +73,14 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
     return Ending(f"{subject}: {how} after {lasted}", lead, ("check that it works",))
 
 
+def _unmuted_since(incident: Incident) -> float | None:
+    """Return when the outage that people were told of began, if its incident began with muted tenants."""
+    if len(incident.affected) != 1:
+        return None
+    traffic = incident.affected[0].traffic
+    return traffic.unmuted_since if traffic else None
+
+
 def _describe_recovery(situation: Situation, description: Description) -> Ending:
     incident = situation.incident
     ended_at = incident.ended_at or situation.at
@@ -88,6 +96,9 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
         latest_at = min(latest_start(each, incident) for each in incident.affected)
         seconds = max(0.0, ended_at - latest_at)
         lead = f"It was last down from {situation.time(latest_at)} to {ended}. The first failure was at {began}."
+    elif unmuted_since := _unmuted_since(incident):
+        seconds = max(0.0, ended_at - unmuted_since)
+        lead = f"It lasted from {situation.time(unmuted_since)} to {ended}."
     elif down_at and not have_requests_failed:
         seconds = max(0.0, ended_at - down_at)
         lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."

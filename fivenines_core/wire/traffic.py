@@ -64,6 +64,8 @@ class FailingTraffic:
     """The zone and the software version of the servers that count nearly all failures, while others work."""
     lone_client: str | None = None
     """A small client that fails while the other clients and the servers do not."""
+    unmuted_since: Timestamp | None = None
+    """Set at the end of an alert in which only muted parts failed before this time."""
     is_over: bool = False
     """True if this has ended while the service's checks still fail."""
     is_standing: bool = False

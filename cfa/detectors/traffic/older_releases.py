@@ -36,6 +36,8 @@ def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed:
                 continue
             failure = _failure(row, limit, source["latest_sample_seconds"])
             is_standing = _severity(subject, source) == "ticket" and not is_lone_client
+            if is_standing:
+                failure.limit = min(failure.limit, 2 * allowed)  # so it recovers only within the objective
             failure.is_due = _severity(subject, source) != "watch"
             failures = subjects.standing if is_standing else subjects.failures
             failures[subject] = failure

@@ -103,9 +103,9 @@ class PagingRule:
         self._all_requests = self._thirds(everything.as_column()).requests.sum(axis=1)
 
     def judge_whole(self, whole: CountTable) -> Verdicts:
-        """Judge the service as a whole."""
+        """Judge the service as a whole. A fault that hits everybody must not need more while a large part is left out."""
         thirds = self._thirds(whole.as_column())
-        return self._judge(thirds, self._limits_of_service(thirds))
+        return self._judge(thirds, self._limits_of_service(thirds, self._serious_shares(self._usual_of_service)))
 
     def judge_parts(self, parts: CountTable, usual: Array) -> Verdicts:
         """Judge some parts. One whose failed requests alone are enough for the service fails too."""
@@ -118,17 +118,22 @@ class PagingRule:
             _Limit(_FAILURES, np.maximum(np.full(_SECONDS.shape, DOWN_SHARE), unusual)),
             _Limit(LOWER_LIMIT_FACTOR * _FAILURES, np.maximum(lower, capped)),
         ]
-        for limit in self._limits_of_service(thirds):
+        serious = self._factor(thirds) * self._serious_shares(self._usual_of_service)
+        for limit in self._limits_of_service(thirds, serious):
             limits.append(_Limit(limit.failures, np.maximum(limit.share, capped)))
         return self._judge(thirds, limits)
 
-    def _limits_of_service(self, thirds: Sums) -> list[_Limit]:
-        """Return the service's limits. 1.6 % of all requests are 8 % of a subject that makes a fifth of them."""
+    def _limits_of_service(self, thirds: Sums, serious: Array) -> list[_Limit]:
+        """Return the service's limits. Like ``serious``, they are shares of the subject's own requests."""
+        factor = self._factor(thirds)
         unusual = min(UNUSUAL_FACTOR * np.nan_to_num(self._usual_of_service), NEVER_USUAL_SHARE)
-        share = np.maximum(self._serious_shares(self._usual_of_service), unusual)
         dead_share = np.where(_IS_HOUR, DEAD_SHARE, _OUT_OF_REACH)
-        factor = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
-        return [_Limit(_FAILURES, factor * share), _Limit(DEAD_FAILURES, factor * dead_share)]
+        return [_Limit(_FAILURES, np.maximum(serious, factor * unusual)), _Limit(DEAD_FAILURES, factor * dead_share)]
+
+    def _factor(self, thirds: Sums) -> Array:
+        """Return what converts a share of all requests. 1.6 % of them are 8 % of a subject that makes a fifth."""
+        factor: Array = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
+        return factor
 
     def _serious_shares(self, usual: Numbers) -> Array:
         # The hour's share is so low that many services always have it. They would page soon after the installation.

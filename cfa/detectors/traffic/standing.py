@@ -46,7 +46,7 @@ class StandingErrors(msgspec.Struct):
     """The subjects of one service that have standing errors."""
 
     found_at: dict[TrafficSource, dict[str, Timestamp]] = {}
-    first_reviewed_at: Timestamp | None = None
+    first_reviewed_at: Timestamp = NEVER
     reviewed_at: Timestamp = NEVER
     moved_count: int = 0
     """The number of failures that had moved here by then. The ticket follows a change of these at once."""
@@ -69,9 +69,7 @@ class StandingErrors(msgspec.Struct):
             known = self.found_at.get(name, {})
             errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
             undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
-            # After an upgrade, and with a new ``part`` setting, an open ticket has no counts behind it at first.
-            counted_seconds = now - max(self.first_reviewed_at, source.split_at)
-            is_undecided |= bool(undecided or errors) or counted_seconds < HOUR_SECONDS
+            is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
             self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
             for subject, each in errors.items():
                 if now - self.found_at[name][subject] >= _wait_seconds(each, source.subjects):
@@ -82,6 +80,13 @@ class StandingErrors(msgspec.Struct):
             return None
         has_successes = any(now - source.succeeded_at < HOUR_SECONDS for source in sources.values())
         return StandingReport(description=None, has_successes=has_successes)
+
+    def _lacks_counts(self, source: SourceTraffic, policy: Policy, now: float) -> bool:
+        """Return whether an open ticket may rest on counts that a new ``part`` setting, or an upgrade, has dropped."""
+        if now - source.split_at < HOUR_SECONDS or now == self.first_reviewed_at:
+            return True
+        is_first_hour = now - self.first_reviewed_at < HOUR_SECONDS
+        return is_first_hour and bool(_overall(source.subjects, now).share > policy.allowed)
 
 
 def _wait_seconds(errors: _Errors, subjects: Subjects) -> float:

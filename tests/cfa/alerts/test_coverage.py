@@ -230,6 +230,7 @@ def test_the_messages_about_a_tenant_have_no_figure_of_a_silenced_one():
     page, all_clear = map(story.text, story.about_pages())
     assert re.search(r"\(\d+ s\): 100 % of its requests, 1[1-3] % of all; mostly HTTP 503", page)
     assert "Problem: tenant cedar is down" in all_clear
+    assert re.search("back after 1 min [34]", all_clear)
 
 
 @slow
@@ -278,3 +279,12 @@ def test_a_tenant_that_outlasts_its_silence_and_anothers_page_keeps_its_start_an
     _, _, page, all_clear = map(story.text, story.about_pages())
     assert "Cost so far: cedar 4 min" in page
     assert re.search("back after (6 min 5|7 min)", all_clear)
+
+
+@slow
+def test_a_mild_fault_of_everybody_pages_as_soon_beside_a_large_silenced_tenant():
+    story = BusyService({"acme": 800, "birch": 100, "cedar": 100})
+    story.silence("acme")
+    story.serve(60, acme=1)
+    story.serve(50, 0.025, acme=1)
+    assert len(story.pages()) == 1
