@@ -151,7 +151,8 @@ def _charge_scattered(
 
     # 16. The downtime that is charged already is taken off, within the limits of steps 12 to 14.
     #     Checks are down 100–110, and 0–300 has 240 s: the interval adds 230 s.
-    failures = less_charged(scattered, charged).failures
+    since_upgrade = [stretch for stretch in charged if stretch.end > evidence.revised_at]
+    failures = less_charged(scattered, since_upgrade).failures
     failures = at_most(failures, worst_shares(upper_limits))
     failures = worst_shares([failures, *lower_limits])
     of_outages = [*(piece.stretch for piece in retried), *estimated]
