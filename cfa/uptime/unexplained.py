@@ -79,7 +79,9 @@ def unexplained_outages(book: UptimeBook, service: str, period: Span) -> Iterato
             whole_intervals(each.started_at - LATE_SECONDS, each.ended_at + LATE_SECONDS) for each in own
         ):
             together = [outage for outage in own if start <= outage.started_at < end]
-            compared = (start, min(end, counted_until))
+            # While the failure goes on, either source may be ahead of the other.
+            recorded_until = max((each.ended_at for each in together if each.is_ongoing), default=inf)
+            compared = (start, min(end, counted_until, recorded_until))
             of_servers = added_up(servers.stretches(*compared))
             lost_seconds = max_lost_seconds(balancer_counts, server_counts, compared)
             yield from _compare(together, balancer.stretches(*compared), of_servers, compared, lost_seconds)

@@ -60,6 +60,12 @@ async def test_a_balancers_failure_counts_behind_that_of_the_largest_tenant(star
     await assert_true(TrueStory(faults, every=WITH_BALANCER).play_until(420))
 
 
+async def test_a_balancers_failure_is_charged_in_full_while_the_largest_tenant_is_still_down():
+    faults = [Fault(40, 400, parts=("acme",)), Fault(100, 220, 0.3, is_at_balancer=True)]
+    story = TrueStory(faults, every={"servers": 10, "clients": 10}).play_until(280)
+    assert (await story.downtime())["birch"] == pytest.approx(36, rel=0.1)
+
+
 async def test_a_tenants_retries_at_a_slow_balancer_cost_the_others_nothing():
     story = TrueStory([Fault(200, 520, parts=("acme",), retries=8)], every={"servers": 10, "clients": 60})
     assert (await story.play_until(660).rows())["birch"] == []
