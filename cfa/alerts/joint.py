@@ -119,7 +119,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.traffic = report.description
             self.retrospect.add(report.description)
         for failure in current:
-            self.last_count = max(self.last_count or failure.last_count, failure.last_count)
+            # An echo goes on for as long as a muted part in it does.
+            if not failure.echo_of or self.last_count is None:
+                self.last_count = max(self.last_count or failure.last_count, failure.last_count)
             alert.traffic_failed_at = max(alert.traffic_failed_at, failure.failed_after)
         self.parts = listed_parts([each for each in failing if each.is_due], report.parts_failing_alike, routed_parts)
         if current:

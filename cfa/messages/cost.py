@@ -44,7 +44,8 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
     allowance = 0.0 if has_planned_work else allowed(worst)
     parts = worst.traffic.worst_parts if worst.traffic else ()
     part = max(parts, key=lambda each: each.downtime_seconds or 0.0, default=None)
-    if part and part.downtime_seconds and part.downtime_seconds > seconds + 1:
+    is_limited_to_parts = worst.only_traffic is not None and worst.only_traffic.is_limited_to_parts
+    if part and part.downtime_seconds and (is_limited_to_parts or part.downtime_seconds > seconds + 1):
         # A dead tenant costs a large service next to nothing, which must not send its engineer back to sleep.
         text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
         text += f" of its {duration(allowance)}" if allowance else ""

@@ -231,6 +231,7 @@ def test_the_messages_about_a_tenant_have_no_figure_of_a_silenced_one():
     assert re.search(r"\(\d+ s\): 100 % of its requests, 1[1-3] % of all; mostly HTTP 503", page)
     assert "Problem: tenant cedar is down" in all_clear
     assert re.search("back after 1 min [34]", all_clear)
+    assert re.search("Cost: cedar 1 min [34]", all_clear)
 
 
 @slow

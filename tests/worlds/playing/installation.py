@@ -32,7 +32,7 @@ class Installation:
         config = load(write_configuration(self._world, folder, self._edits))
         self._config = config
         self._collector = Collector(config.collector)
-        self._scrapers = [ScraperProcess(config.collector, self._collector)] if self._world.has_traffic else []
+        self._scrapers = [ScraperProcess(config.collector, self._collector, folder)] if self._world.has_traffic else []
         self.ledger = Ledger(self._collector, lambda: self._config.cfa.inventory.renames)
         self.engine = EngineProcess(config, self._collector)
         paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}

@@ -4,13 +4,16 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from contextlib import nullcontext
+from pathlib import Path
 
 from prometheus_client import CollectorRegistry
 
 from collector.ingest.metrics import Metrics
+from collector.scrape.checkpoint_files import CheckpointFiles
 from collector.scrape.scraper import Scraper
+from fivenines_core.model.late_counts import by_interval
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.codec import IntervalRow, encode
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.totals import Totals, sum_rows
 from tests.worlds.playing.probing import Collector
@@ -18,17 +21,33 @@ from tests.worlds.playing.processes import Process
 
 
 class ScraperProcess(Process):
-    """The scraper, which forgets its baselines whenever it stops."""
+    """The scraper, which keeps its checkpoints in a folder."""
 
-    def __init__(self, config, collector: Collector) -> None:
+    def __init__(self, config, collector: Collector, folder: Path) -> None:
         super().__init__("scraper")
+        self._folder = folder / "scraped"
         self._config, self._collector = config, collector
 
     async def start(self) -> None:
         """Start with the latest configuration."""
         metrics = Metrics(CollectorRegistry())
-        scraper = Scraper(self._config, self._collector, metrics, clock=time.time, session=lambda **_: nullcontext())
+        checkpoints = CheckpointFiles(self._folder, "world", self._newest, self._read_feed)
+        scraper = Scraper(
+            self._config,
+            self._collector,
+            metrics,
+            clock=time.time,
+            session=lambda **_: nullcontext(),
+            checkpoints=checkpoints,
+        )
         self._spawn(scraper.run())
+
+    def _newest(self) -> int:
+        return self._collector.entries[-1].cursor if self._collector.entries else 0
+
+    async def _read_feed(self, after: int, limit: int) -> tuple[None, list[bytes]]:
+        later = [entry for entry in self._collector.entries if entry.cursor > after]
+        return None, [encode(entry) for entry in later[:limit]]
 
     async def stop(self) -> None:
         """Stop scraping."""
@@ -58,7 +77,8 @@ class Ledger:
         sums = defaultdict(Counter)
         for entry in entries:
             for reading in entry.expanded().readings:
-                sums[reading.series, interval_of(reading.at)].update(reading.counts)
+                for portion in by_interval(reading):
+                    sums[portion.series, interval_of(portion.at)].update(portion.counts)
         rows = [
             IntervalRow(series=self._renames().series(series), start=interval, version=0, counts=counts)
             for (series, interval), counts in sums.items()

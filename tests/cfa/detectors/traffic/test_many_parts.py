@@ -132,8 +132,9 @@ def test_a_tenant_that_outlasts_an_outage_of_all_is_charged_from_its_first_failu
     story.serve(60, last=1.0)
     story.serve(60)
     outages = story.evaluator.recorder.outages["api"].values()
-    charged = [sum(stretch.seconds for stretch in outage.parts["t99"]) for outage in outages]
-    assert charged == [pytest.approx(0.8 * 120 + 60, rel=0.07)] * 2
+    for source in ROLES:
+        stretches = [each for outage in outages if outage.source == source for each in outage.parts["t99"]]
+        assert sum(each.seconds for each in stretches) == pytest.approx(0.8 * 120 + 60, rel=0.07)
 
 
 @pytest.mark.slow
