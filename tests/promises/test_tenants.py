@@ -5,13 +5,17 @@ log and what the destinations receive.
 """
 
 import asyncio
+import sqlite3
+from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pytest
 
+from cfa.uptime.record import RecordedOutage
 from tests.promises.messages import Message, action_of, incident_of, webhook_alerts
 from tests.promises.observation import Observations, observe_tenants
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
@@ -49,6 +53,8 @@ class Run:
     mails: list[dict[str, str]] = field(default_factory=list)
     subscribers_after_leaving: list[Any] = field(default_factory=list)
     troubles: set[str] = field(default_factory=set)
+    backed_up_seconds: dict[str, float] = field(default_factory=dict)
+    """For the ticket's tenant, the downtime that a backup has on record. It is a tick behind what was reported."""
 
 
 @dataclass
@@ -117,11 +123,21 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     return upgrade
 
 
+def recorded_seconds(folder: Path, service: str, part: str) -> float:
+    """Return a part's downtime in the only outage of its service that the engine's database holds."""
+    with closing(sqlite3.connect(folder / "state/cfa/cfa.sqlite")) as database:
+        rows = database.execute("SELECT body FROM outages").fetchall()
+    outages = [msgspec.json.decode(body, type=RecordedOutage) for (body,) in rows]
+    (outage,) = [each for each in outages if each.service == service]
+    return round(sum(stretch.seconds for stretch in outage.parts[part]), 3)
+
+
 async def run_restore(folder: Path, release: str) -> Run:
     """Restore the backup after the failures have ended. One that went on would rightly page again after a restore."""
     run = Run(folder / "restored", unpack(folder, f"{release}-tenants"))
     at = run.before["stopped_at"] + 30
     await restore_backup(run.folder, at)
+    run.backed_up_seconds["search/elm"] = recorded_seconds(run.folder, "search", "elm")
     async with tenants_stack(run.folder, at, set()) as stack:
         await recover(stack, run)
     return run
@@ -228,7 +244,7 @@ def test_the_open_outages_keep_their_start_and_their_downtime(run: Run) -> None:
         (recorded,) = before["outages"]
         first = min(after["outages"], key=lambda outage: outage["began_at"])
         assert pick(first, "began_at", "incident") == pick(recorded, "began_at", "incident"), name
-        assert after["downtime_seconds"] >= before["downtime_seconds"], name
+        assert after["downtime_seconds"] >= run.backed_up_seconds.get(name, before["downtime_seconds"]), name
 
 
 def test_nobody_gets_a_page_or_a_ticket_again(run: Run) -> None:

@@ -60,6 +60,8 @@ class CountTable(NamedTuple):
     def between(self, start: float, end: float) -> Sums:
         """Return the sums of a time."""
         fractions = self.fractions(start, end)
+        if self.requests.ndim == 1:  # this is the quickest form, and runs a dozen times for each failing part
+            return Sums(fractions.dot(self.requests), fractions.dot(self.failed))
         # A matrix product would start a pool of threads, which costs more than it saves.
         return Sums(np.einsum("r,r...", fractions, self.requests), np.einsum("r,r...", fractions, self.failed))
 

@@ -22,6 +22,8 @@ from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, Tr
 MIN_FAILURES = 30
 ALLOWED_FACTOR = 2
 """A subject has standing errors with so many failed requests in a day, and so many times the allowed share."""
+BURST_SIZE = 3
+"""Failed requests come in bursts, as at a failover. So chance explains more of them than if each stood alone."""
 STANDS_OUT_FACTOR = 2
 REVIEW_SECONDS = 60.0
 WAIT_SECONDS = 120.0
@@ -127,7 +129,8 @@ def _errors_of_day(
     shares = sums.share
 
     is_new = (sums.failed >= MIN_FAILURES) & (shares >= ALLOWED_FACTOR * policy.allowed)
-    is_new &= policy.is_beyond_chance(sums, SECONDS_PER_YEAR / HOUR_SECONDS)
+    in_bursts = Sums(sums.requests / BURST_SIZE, sums.failed / BURST_SIZE)
+    is_new &= policy.is_beyond_chance(in_bursts, SECONDS_PER_YEAR / HOUR_SECONDS)
     # With the same limits for its end, a subject that is near them would open and close the ticket all day.
     may_stay = (sums.failed >= MIN_FAILURES / 2) & (shares > policy.allowed)
     since = max(now - DAY_SECONDS, float(table.since[table.failed.any(axis=1).argmax()]))

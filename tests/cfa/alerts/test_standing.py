@@ -110,3 +110,13 @@ def test_errors_that_all_tenants_have_alike_are_not_blamed_on_the_largest():
     story.serve(300)
     (ticket,) = story.tickets()
     assert story.text(ticket).splitlines()[0] == "TICKET api: standing errors"
+
+
+@pytest.mark.slow
+def test_a_failover_in_a_service_that_just_meets_its_objective_opens_no_ticket():
+    story = BusyService({"acme": 400})
+    story.background = 0.0001
+    story.serve(800)
+    story.serve(10, 0.012)
+    story.serve(240)
+    assert story.tickets() == []
