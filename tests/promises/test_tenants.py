@@ -124,12 +124,12 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
 
 
 def recorded_seconds(folder: Path, service: str, part: str) -> float:
-    """Return a part's downtime in the only outage of its service that the engine's database holds."""
+    """Return a part's downtime in the engine's database, which has one outage for each source."""
     with closing(sqlite3.connect(folder / "state/cfa/cfa.sqlite")) as database:
         rows = database.execute("SELECT body FROM outages").fetchall()
     outages = [msgspec.json.decode(body, type=RecordedOutage) for (body,) in rows]
-    (outage,) = [each for each in outages if each.service == service]
-    return round(sum(stretch.seconds for stretch in outage.parts[part]), 3)
+    by_source = [sum(stretch.seconds for stretch in each.parts[part]) for each in outages if each.service == service]
+    return round(max(by_source), 3)
 
 
 async def run_restore(folder: Path, release: str) -> Run:
