@@ -12,6 +12,8 @@ from tests.worlds.plots.generate import generate
 from tests.worlds.plots.teams import world_of_teams
 from tests.worlds.rules.oracle import judge
 from tests.worlds.rules.truth import Violation
+from tests.worlds.scripts.generate import long_scripted_world, scripted_world
+from tests.worlds.scripts.oracle import judge_script
 from tests.worlds.stories import Judge, shrink, tell
 from tests.worlds.traffic.generate import world_with_traffic
 from tests.worlds.traffic.oracle import judge_traffic
@@ -37,7 +39,12 @@ HEALTHY_TWINS = Trial("healthy-twins", flapping_world, changed_downtime)
 TRAFFIC = Trial("traffic", world_with_traffic, judge_traffic)
 TRAFFIC_TWINS = Trial("traffic-twins", world_with_traffic, differences_by_source)
 FAULT_TWINS = Trial("fault-twins", world_with_two_faults, hidden_by_earlier_fault)
-TRIALS = {trial.name: trial for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS, FAULT_TWINS)}
+SCRIPTS = Trial("scripts", scripted_world, judge_script)
+LONG_SCRIPTS = Trial("long-scripts", long_scripted_world, judge_script)
+TRIALS = {
+    trial.name: trial
+    for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS, FAULT_TWINS, SCRIPTS, LONG_SCRIPTS)
+}
 
 
 def search(seeds: Iterable[int], trial: Trial = PROMISES, *, jobs: int = 1) -> Iterator[tuple[int, list[Violation]]]:

@@ -280,11 +280,28 @@ CLOCK_STEPS = ("clock", "clock_ahead")
 
 
 @dataclass(frozen=True)
+class Expected:
+    """A message that a script demands between two times. Its text matches ``says``, and does not match ``omits``."""
+
+    destination: str
+    heading: str
+    since: float
+    until: float
+    says: str = ""
+    omits: str = ""
+    is_optional: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.heading} at {self.destination} between {self.since:.0f} and {self.until:.0f} s"
+
+
+@dataclass(frozen=True)
 class World:
     """One world. ``escalation`` is the seconds after which the destination ``manager`` is paged, if it exists.
 
     With ``is_shorthand``, each service names its team's addresses under its own ``notify``. With ``teams``, it
     names its team instead. ``epoch`` is the time of day at the start. Counters are read every ``scrape_every``.
+    A world that follows a ``script`` has its name, and lists the ``expected`` messages.
     """
 
     services: tuple[Service, ...]
@@ -299,6 +316,8 @@ class World:
     time_zone: str = "UTC"
     epoch: float = EPOCH
     scrape_every: int = 2
+    script: str = ""
+    expected: tuple[Expected, ...] = ()
 
     @property
     def has_traffic(self) -> bool:

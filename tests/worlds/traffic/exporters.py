@@ -87,7 +87,8 @@ class Exporters:
         for part, count in self._loads[service.name].counted(source, host, since, at).items():
             name = service.traffic.part_name(service.name, part)
             counters[_labels(service, name, "200")] += count.requests - count.failed
-            counters[_labels(service, name, "500")] += count.failed
+            for status, failed in service.traffic.by_status(source, count.failed).items():
+                counters[_labels(service, name, status)] += failed
         if (source, host) == (SERVERS, PROBED_SERVER):
             for hit in self._record.hits:
                 if hit.service == service.name and since <= hit.at < at and hit.answer in PROBE_CODES:

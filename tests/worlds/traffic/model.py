@@ -24,6 +24,7 @@ class Traffic:
     ``prometheus_every``, it reads them from a Prometheus, in which each sample appears after ``prometheus_delay``.
     With ``has_balancer``, the clients' counters are those of a load balancer, which lack the label.
     With ``rare_every``, the ``RARE_PART`` makes one request in so many seconds.
+    With ``has_mixed_statuses``, three failures in four have the status 503, and a balancer only counts ``5xx``.
     """
 
     rate: float = 100.0
@@ -36,6 +37,7 @@ class Traffic:
     uptime_from: tuple[str, ...] = ()
     has_balancer: bool = False
     rare_every: int = 0
+    has_mixed_statuses: bool = False
 
     @property
     def parts(self) -> dict[str, float]:
@@ -47,6 +49,14 @@ class Traffic:
     def knows_parts(self, source: str) -> bool:
         """Return whether a source counts each part by itself."""
         return bool(self.label) and not (source == CLIENTS and self.has_balancer)
+
+    def by_status(self, source: str, failed: int) -> dict[str, int]:
+        """Return how a source counts so many failed requests."""
+        if not self.has_mixed_statuses:
+            return {"500": failed}
+        if source == CLIENTS and self.has_balancer:
+            return {"5xx": failed}
+        return {"500": failed // 4, "503": failed - failed // 4}
 
     def hosts(self, source: str) -> dict[str, float]:
         """Return the servers or the clients, with their shares of the requests."""

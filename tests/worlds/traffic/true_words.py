@@ -60,7 +60,8 @@ def _untrue_diagnosis(truth: TrafficTruth, page: Message, failure: Failure) -> I
     yield from truth.check(sources and sources <= failure.sources, Violation(page.at, "true_source", text))
 
     if found := STATUS.search(page.text):
-        yield from truth.check(found[1] == "500", Violation(page.at, "true_status", f"{page}, {found[0]}"))
+        commonest = "503" if traffic.has_mixed_statuses else "500"
+        yield from truth.check(found[1] == commonest, Violation(page.at, "true_status", f"{page}, {found[0]}"))
 
     zones = {zone_of(failure.host)} if failure.host in traffic.hosts(SERVERS) else set()
     named = set(ZONE.findall(page.text))
