@@ -59,6 +59,8 @@ def _parse_arguments() -> argparse.Namespace:
         "traffic": "play worlds in which servers and clients count real requests",
         "traffic-twins": "compare each of those with twins that have more or fewer sources",
         "fault-twins": "play a fault alone, and again behind an earlier, unrelated one",
+        "scripts": "play the manual's sentences about traffic, each with the messages that it promises",
+        "long-scripts": "play those that take between half an hour and a day",
     }
     for name, text in trials.items():
         parser.add_argument(f"--{name}", dest="trial", action="store_const", const=name, help=text)

@@ -16,6 +16,8 @@ Judge = Callable[[Record], list[Violation]]
 
 def shrink(world: World, violation: Violation, judge: Judge) -> tuple[Record, Violation]:
     """Drop events, services and destinations for as long as the same rule is broken."""
+    if world.script:  # its expected messages hold only for the whole story
+        return play(world), violation
     record, has_shrunk = play(world), True
     while has_shrunk:
         has_shrunk = False

@@ -281,7 +281,10 @@ CLOCK_STEPS = ("clock", "clock_ahead")
 
 @dataclass(frozen=True)
 class Expected:
-    """A message that a script demands between two times. Its text matches ``says``, and does not match ``omits``."""
+    """A message that a script demands between two times.
+
+    Its text begins with ``heading``, contains ``says``, and does not contain ``omits``. All are regular expressions.
+    """
 
     destination: str
     heading: str

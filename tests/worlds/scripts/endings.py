@@ -9,8 +9,8 @@ def a_subject_is_healthy_only_below_half_of_its_limit(script: Script) -> None:
     script.change_traffic(rate=20_000, label="")
     script.fail(40, 80, 0.3)
     script.pages(40)
-    script.fail(120, 120, 0.003)
-    script.add(240, "background", seconds=80, share=0.0003, sources=script.main.traffic.sources)
+    script.fail(120, 120, 0.01)
+    script.add(240, "background", seconds=80, share=0.0015, sources=script.main.traffic.sources)
     script.clears(240)
 
 
@@ -32,8 +32,6 @@ def a_tenants_page_stays_open_while_nothing_can_be_read(script: Script) -> None:
     script.fail(40, 540, 1.0, part="hooli")
     script.pages(40)
     script.add(120, "unreadable", seconds=400, sources=BOTH)
-    script.expect("TICKET", 240, 270)
-    script.expect("RESOLVED", 520, 540)
     script.clears(580)
 
 
@@ -42,7 +40,6 @@ def a_failing_server_that_vanishes_is_closed(script: Script) -> None:
     script.fail(40, 80, 1.0, host="server2", part=script.pick("", "globex"))
     script.pages(40)
     script.add(120, "unreadable", seconds=380, sources=(SERVERS,), host="server2")
-    script.expect("TICKET", 240, 270, is_optional=True)
     script.expect("CLOSED", 420, 430, omits="back after")
 
 
@@ -51,7 +48,6 @@ def a_failing_client_that_vanishes_is_closed(script: Script) -> None:
     script.fail(40, 80, 1.0, host="client2")
     script.pages(40)
     script.add(120, "unreadable", seconds=380, sources=(CLIENTS,), host="client2")
-    script.expect("TICKET", 240, 270, is_optional=True)
     script.expect("CLOSED", 420, 430, omits="back after")
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from inspect import isfunction
 from types import ModuleType
 
-from tests.worlds.scripts import endings, hours, news, paging, tenants, tickets
+from tests.worlds.scripts import endings, hours, news, paging, tenants, tickets, uptime
 from tests.worlds.scripts.script import Script
 from tests.worlds.world import World
 
@@ -22,7 +22,7 @@ def _scripts_in(*modules: ModuleType) -> list[Writer]:
     ]
 
 
-SHORT = _scripts_in(paging, news, tenants, endings, tickets)
+SHORT = _scripts_in(paging, news, tenants, endings, tickets, uptime)
 LONG = _scripts_in(hours)
 
 

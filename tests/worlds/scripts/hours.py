@@ -1,6 +1,6 @@
 """Scripts for what takes hours: the usual share, the longest window, and the later life of the ticket."""
 
-from tests.worlds.scripts.script import HOUR, Script
+from tests.worlds.scripts.script import DAY, HOUR, Script
 from tests.worlds.traffic.model import RARE_PART, SERVERS
 
 
@@ -17,14 +17,16 @@ def the_hours_window_pages_once_the_usual_share_is_known(script: Script) -> None
     script.expect("TICKET", HOUR + 120, HOUR + 700)
     script.expect("PAGE", HOUR + 2400, 2 * HOUR)
     script.clears(2 * HOUR)
+    script.expect("RESOLVED .*standing errors", HOUR + 2400, 2 * HOUR + 90, is_optional=True)  # they were an outage
 
 
 def only_five_times_the_usual_share_pages(script: Script) -> None:
     _count_rarely(script)
     script.change_traffic(rate=2000)
-    script.fail(0, 4500, 0.04, part="initech")
+    script.change(objective=0.999)  # at a higher one, these errors page before they are known to be usual
+    script.fail(0, 4500, 0.035, part="initech")
     script.expect("TICKET", 120, 260)
-    script.fail(3750, 200, 0.13, part="initech")
+    script.fail(3750, 200, 0.11, part="initech")
     script.fail(4100, 150, 0.22, part="initech")
     script.expect("PAGE", 4130, 4160)
     script.clears(4250)
@@ -124,5 +126,36 @@ def a_dead_tenants_ticket_ends_when_it_works(script: Script) -> None:
 def a_quiet_service_pages_with_ten_failures_in_an_hour(script: Script) -> None:
     _count_rarely(script)
     script.change_traffic(rate=0.00001, rare_every=300, label="")
-    script.fail(700, 3100, 1.0)
-    script.expect("PAGE", 3600, 3600)
+    script.fail(0, 3200, 1.0)
+    script.expect("PAGE", 3000, 3000)
+
+
+def a_page_that_moves_updates_the_open_ticket(script: Script) -> None:
+    _count_rarely(script)
+    script.fail(0, 4100, 0.002, part="acme")
+    script.fail(0, 4100, 1.0, part="initech")
+    script.expect("PAGE", 30, 90)
+    script.expect("TICKET", 180, 600, omits="initech")
+    script.add(200, "acknowledge")
+    script.expect("CLOSED", HOUR + 200, HOUR + 230)
+    script.expect("TICKET|UPDATE", HOUR + 200, HOUR + 400, says="initech")
+
+
+def a_tenant_that_used_to_work_is_dead_for_ten_minutes_first(script: Script) -> None:
+    _count_rarely(script)
+    script.change_traffic(rare_every=150)
+    script.fail(3700, 2300, 1.0, part=RARE_PART)
+    script.expect("TICKET", 5700, 5760, says="legacy")
+
+
+def after_a_day_the_ticket_is_updated_and_a_page_moves_to_it(script: Script) -> None:
+    _count_rarely(script)
+    script.scrape_every = 60
+    script.fail(0, DAY + 1800, 0.002, part="acme")
+    script.expect("TICKET", 180, 600)
+    script.fail(1000, DAY + 800, 1.0, part="initech")
+    script.expect("PAGE", 1030, 1090)
+    script.add(1300, "acknowledge")
+    script.expect("(TICKET|UPDATE) .*standing", DAY + 180, DAY + 600)
+    script.expect("CLOSED", DAY + 1300, DAY + 1360, says="not fixed")
+    script.expect("(TICKET|UPDATE) .*standing", DAY + 1300, DAY + 1500, says="initech")

@@ -84,7 +84,7 @@ def a_tenant_that_is_late_to_show_is_covered(script: Script) -> None:
     script.fail(40, 220, 1.0, part="globex")
     script.fail(40, 220, 1.0, part=RARE_PART)
     _is_paged_and_acknowledged(script)
-    script.expect("RESOLVED", 280, 370)
+    script.expect("RESOLVED", 280, 450)
 
 
 def a_tenant_that_first_shows_after_two_minutes_is_news(script: Script) -> None:

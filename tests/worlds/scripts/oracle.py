@@ -24,8 +24,11 @@ def judge_script(record: Record) -> list[Violation]:
             violations += _differences_from_script(truth, destination)
         else:
             violations += _differences_from_chat(truth, destination)
+    # A resolve by hand begins a new outage, which the general rules would date from the first.
+    resolved_at = min((act.at for act in record.acts if act.kind == "resolve"), default=record.world.seconds)
     for message in truth.messages[CHAT]:
-        violations += untrue_words(truth, message)
+        if message.at < resolved_at:
+            violations += untrue_words(truth, message)
     return sorted(set(violations))
 
 
@@ -61,8 +64,10 @@ def _differences_from_chat(truth: TrafficTruth, other: Destination) -> Iterator[
     end = truth.world.seconds
     for name in truth.services:
         for page in truth.messages[CHAT]:
-            is_page = page.kind == "page" and name in page.failing
-            if is_page and not truth.pages_about(name, other, page.at - SLACK, page.at + SLACK):
+            wakes = page.kind == "page"
+            if other.is_pager and "Failing again since" in page.text:  # a pager is woken when a return begins
+                wakes = "(failing again)" in page.text
+            if wakes and name in page.failing and not truth.pages_about(name, other, page.at - SLACK, page.at + SLACK):
                 yield Violation(page.at, "same_pages", f"{page}, but {other.name} is not woken")
         is_open_in_chat = any(each.service == name and not each.ending for each in truth.beliefs[CHAT])
         if truth.is_held_for_failing(name, other, end) != is_open_in_chat:

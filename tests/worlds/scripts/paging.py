@@ -25,6 +25,7 @@ def half_a_percent_pages_within_a_quarter_of_an_hour(script: Script) -> None:
     script.fail(300, 960, 0.005)
     script.expect("PAGE", 900, 1200)
     script.clears(1260)
+    script.expect("RESOLVED .*standing errors", 900, 1320, is_optional=True)  # they were an outage
     script.may_open_ticket()
 
 
@@ -99,9 +100,7 @@ def one_long_sample_is_enough(script: Script) -> None:
 def a_failure_that_nobody_could_read_only_costs(script: Script) -> None:
     script.add(50, "unreadable", seconds=240, sources=BOTH)
     script.fail(70, 120, 1.0, part=script.pick("", "globex"))
-    script.add(340, "change")
-    script.expect("TICKET", 170, 200, is_optional=True)
-    script.expect("RESOLVED", 290, 320, is_optional=True)
+    script.add(script.pick(340, 700), "change")
 
 
 def a_failure_within_a_window_does_not_page_after_it(script: Script) -> None:

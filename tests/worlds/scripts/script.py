@@ -46,11 +46,11 @@ class Script(Draft):
     def clears(self, recovered_at: float, **fields) -> None:
         """Demand the all-clear for a recovery."""
         due = recovered_at + max(HEALTHY_SECONDS, 2 * self.scrape_every)
-        self.expect("RESOLVED", due, due + self.scrape_every, **fields)
+        self.expect("RESOLVED .*back after", due, due + self.scrape_every, **fields)
 
-    def may_open_ticket(self, since: float = 120) -> None:
+    def may_open_ticket(self) -> None:
         """Accept one ticket for standing errors, in a script that is about something else."""
-        self.expect("TICKET", since, self.end + 60, says="standing errors", is_optional=True)
+        self.expect("TICKET", 120, self.end + 60, says="standing errors", is_optional=True)
 
     def finish(self, name: str) -> World:
         """Return the world, which lasts until everything has happened and is due."""

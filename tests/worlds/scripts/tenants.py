@@ -118,5 +118,5 @@ def a_recovered_tenant_is_not_called_down(script: Script) -> None:
     script.pages(90, says="hooli")
     script.add(155, "acknowledge")
     script.add(250, "error", seconds=50, spares_first_check=True)
-    script.pages(250, wait=3, omits="hooli is down")
+    script.pages(250, wait=3, omits="(?<!Earlier problem: )tenant hooli is down")
     script.expect("RESOLVED", 310, 310)

@@ -21,11 +21,11 @@ def everybodys_errors_are_no_tenants(script: Script) -> None:
 
 def an_outage_stays_out_of_the_tickets_figures(script: Script) -> None:
     script.change_traffic(rate=20_000)
-    script.add(0, "background", seconds=460, share=0.0005, sources=script.main.traffic.sources)
+    script.add(0, "background", seconds=560, share=0.0005, sources=script.main.traffic.sources)
     script.fail(40, 180, 1.0)
     script.pages(40)
     script.clears(220)
-    script.expect("TICKET", 120, 440, says=r"\(0\.0(4[5-9]|5\d?) %\)")
+    script.expect("TICKET", 120, 520, says=r"\(0\.0(4[5-9]|5\d?) %\)")
 
 
 def less_than_twice_the_allowed_share_is_no_ticket(script: Script) -> None:
@@ -51,3 +51,19 @@ def the_ticket_ends_when_the_objective_is_met_again(script: Script) -> None:
     script.fail(0, 220, 0.0003)
     script.expect("TICKET", 120, 210)
     script.expect("RESOLVED", 590, 780)
+
+
+def a_tenants_route_gets_its_ticket(script: Script) -> None:
+    script.change_traffic(rate=2000)
+    script.route("initech")
+    script.route("hooli")
+    script.fail(20, 220, 0.04, part="initech")
+    script.expect("TICKET", 145, 215)
+    script.expect("TICKET", 145, 215, to="for-initech")
+
+
+def a_renamed_service_keeps_its_ticket(script: Script) -> None:
+    script.change_traffic(rate=2000)
+    script.fail(20, 480, 0.04, part="initech")
+    script.expect("TICKET", 145, 215)
+    script.add(260, "rename")

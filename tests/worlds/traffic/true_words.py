@@ -148,7 +148,8 @@ def _untrue_times(truth: TrafficTruth, message: Message) -> Iterator[Violation]:
             is_true = any(_is_near(truth, each, statement.end, each.end) for each in failures)
             yield from truth.check(is_true, Violation(message.at, "true_end", f"{text} (to {statement.end:.0f} s)"))
         if isinstance(statement, Lasted) and statement.seconds is not None:
-            is_true = abs(statement.end - statement.start - statement.seconds) <= Allowance.PRINTED_TIME.seconds
+            margin = Allowance.PRINTED_TIME.seconds if statement.seconds < 3600 else 60  # hours come without seconds
+            is_true = abs(statement.end - statement.start - statement.seconds) <= margin
             yield from truth.check(is_true, Violation(message.at, "true_duration", text))
 
 

@@ -1,0 +1,45 @@
+about: Growth counts from the lowest share.
+trial: scripts
+world:
+  services:
+  - name: oak
+    remind: null
+    traffic:
+      rate: 200
+      sources: [servers, clients]
+      label: tenant
+    has_checks: false
+  destinations:
+  - {name: red-chat}
+  - {name: red-other, kind: alertmanager}
+  events:
+  - at: 40
+    kind: requests_fail
+    subject: oak
+    seconds: 90
+    share: 0.6
+    sources: [servers, clients]
+  - {at: 105, kind: acknowledge, subject: oak}
+  - at: 130
+    kind: requests_fail
+    subject: oak
+    seconds: 150
+    share: 0.05
+    sources: [servers, clients]
+  - at: 280
+    kind: requests_fail
+    subject: oak
+    seconds: 80
+    share: 0.6
+    sources: [servers, clients]
+  seconds: 423
+  seed: 18
+  teams:
+  - {name: red}
+  epoch: 1795424480.0
+  scrape_every: 10
+  script: growth_counts_from_the_lowest_share
+  expected:
+  - {destination: red-chat, heading: PAGE, since: 60.0, until: 102.0}
+  - {destination: red-chat, heading: PAGE, since: 300.0, until: 342.0}
+  - {destination: red-chat, heading: RESOLVED .*back after, since: 370, until: 422.0}
