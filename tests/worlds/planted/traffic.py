@@ -1,6 +1,7 @@
 """Faults to plant in the detection of failing traffic, and in its downtime."""
 
 from tests.worlds.planted.fault import Fault
+from tests.worlds.scripts import hours
 
 FAULTS = {
     "traffic_ignores_page_after": Fault(
@@ -28,4 +29,58 @@ FAULTS = {
         "TRAFFIC_RECONNECT_SECONDS",
         "0.0",
     ),
+    "traffic_unreadable_time_counts_as_idle": Fault(
+        "cfa.detectors.traffic.source:SourceTraffic._idle_seconds",
+        "self.hosts.read_at if self.hosts.are_scraped else now",
+        "now",
+    ),
+    "traffic_vanished_host_counts_as_recovered": Fault(
+        "cfa.detectors.traffic.source:SourceTraffic.end_reasons",
+        "for host in self.places.failing_hosts)",
+        "for host in self.hosts.reported_at)",
+    ),
+    "traffic_growth_measured_from_highest_share": Fault(
+        "cfa.alerts.coverage:Coverage._has_grown",
+        "covered.share = level.at_most",
+        "covered.share = max(covered.share, level.at_most)",
+    ),
+    "traffic_relapse_is_news_at_once": Fault(
+        "cfa.alerts.coverage:Coverage._has_lasted",
+        "self.recovered_at.get(failure.key, NEVER)",
+        "self.recovered_at.get(failure.part, NEVER)",
+    ),
+    "traffic_one_tenants_route_swallows_anothers_page": Fault(
+        "cfa.delivery.routes:Routes._chosen_by_routes",
+        "all(for_each)",
+        "any(for_each)",
+    ),
+    "traffic_tenant_route_misses_general_outage": Fault(
+        "cfa.alerts.failure_scopes:listed_parts",
+        "*(routed & failing_alike)",
+        "*(own & failing_alike)",
+    ),
+    "traffic_balancer_surplus_not_rescaled": Fault(
+        "cfa.uptime.unexplained:_compare",
+        "(share - explained) / (1 - explained)",
+        "(share - explained)",
+    ),
 }
+
+SLOW_FAULTS = {
+    Fault(
+        "cfa.detectors.traffic.paging_rule:PagingRule.judge_parts",
+        "np.minimum(unusual, DEAD_SHARE)",
+        "np.maximum(unusual, 0.0)",
+    ): hours.a_broken_tenant_moves_to_the_ticket_and_pages_when_it_dies,
+    Fault(
+        "cfa.detectors.traffic.failure:Failure.follow_acknowledgement",
+        "is_acknowledged and self.acknowledged_at is None",
+        "is_acknowledged",
+    ): hours.a_broken_tenant_moves_to_the_ticket_and_pages_when_it_dies,
+    Fault(
+        "cfa.alerts.standing:StandingRule.follow",
+        "if part.name not in self.dead_parts",
+        "if part not in list(self.dead_parts)",
+    ): hours.a_dead_tenant_updates_the_ticket_once,
+}
+"""These show only after an hour, which is too long for CI. Each has the script that finds it."""

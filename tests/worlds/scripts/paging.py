@@ -101,6 +101,7 @@ def a_failure_that_nobody_could_read_only_costs(script: Script) -> None:
     script.add(50, "unreadable", seconds=240, sources=BOTH)
     script.fail(70, 120, 1.0, part=script.pick("", "globex"))
     script.add(script.pick(340, 700), "change")
+    script.may_open_ticket()
 
 
 def a_failure_within_a_window_does_not_page_after_it(script: Script) -> None:

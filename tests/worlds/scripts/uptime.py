@@ -27,7 +27,7 @@ def scattered_failures_count_only_at_the_chosen_source(script: Script) -> None:
 def an_excluded_window_takes_out_scattered_failures(script: Script) -> None:
     _tolerate_errors(script)
     script.fail(0, 700, 0.15)
-    script.add(200, "maintenance", seconds=220, is_excluded=True, part=script.pick("", "acme"))
+    script.add(200, "maintenance", seconds=220, is_excluded=True)
 
 
 def retries_do_not_count_again_as_scattered_failures(script: Script) -> None:
@@ -40,8 +40,8 @@ def retries_do_not_count_again_as_scattered_failures(script: Script) -> None:
 
 def a_blips_retries_do_not_distort_the_figure(script: Script) -> None:
     script.fail(140, 12, 1.0, storm=20)
-    script.may_open_ticket()
     script.add(400, "change")
+    script.may_open_ticket()
 
 
 def each_minute_of_an_outage_counts_with_its_own_share(script: Script) -> None:

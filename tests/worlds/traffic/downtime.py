@@ -112,7 +112,8 @@ def downtime_bounds(truth: TrafficTruth, service: Service, part: str) -> tuple[f
     most = _sum_outside(shares, [_widened(each, -sample) for each in excluded])
     most += sum(_overweight_of_storm(truth, each) + _overhang(truth, each) for each in failures)
     margin = Allowance.SMALL_DOWNTIME.seconds + sum(service.every for each in failures if each.is_of_checks)
-    if part == RARE_PART:  # its first and its last failed request lie within the failure
+    is_mostly_rare = service.traffic.parts.get(RARE_PART, 0.0) > 1
+    if part == RARE_PART or is_mostly_rare:  # its first and its last failed request lie within the failure
         margin += 2 * service.traffic.rare_every
     return least - max(TOLERANCE * least, margin), most + max(TOLERANCE * most, margin)
 

@@ -1,0 +1,38 @@
+"""Every script gets the messages that the manual promises, with and without restarts."""
+
+import pytest
+
+from tests.worlds.planted.fault import planted
+from tests.worlds.planted.traffic import SLOW_FAULTS
+from tests.worlds.playing.play import play
+from tests.worlds.scripts.generate import LONG, SHORT, long_scripted_world, scripted_world
+from tests.worlds.scripts.oracle import judge_script
+from tests.worlds.stories import tell
+from tests.worlds.world import World
+
+
+def assert_follows_script(world: World) -> None:
+    record = play(world)
+    violations = judge_script(record)
+    assert not violations, tell(record, violations)
+
+
+@pytest.mark.proof(part="worlds")
+@pytest.mark.parametrize("seed", range(2 * len(SHORT)))
+def test_a_short_world_follows_its_script(seed):
+    assert_follows_script(scripted_world(seed))
+
+
+@pytest.mark.proof(part="worlds")
+@pytest.mark.parametrize("seed", range(2 * len(LONG)))
+def test_a_long_world_follows_its_script(seed):
+    assert_follows_script(long_scripted_world(seed))
+
+
+@pytest.mark.proof(part="sharpness")
+@pytest.mark.parametrize("fault", SLOW_FAULTS, ids=lambda fault: fault.function)
+def test_a_fault_that_takes_an_hour_is_found(fault):
+    world = long_scripted_world(LONG.index(SLOW_FAULTS[fault]))
+    with planted(fault):
+        violations = judge_script(play(world))
+    assert {each.rule for each in violations} - {"no_exception"}
