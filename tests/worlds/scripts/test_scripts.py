@@ -24,7 +24,7 @@ def test_a_short_world_follows_its_script(seed):
 
 
 @pytest.mark.proof(part="worlds")
-@pytest.mark.parametrize("seed", range(2 * len(LONG)))
+@pytest.mark.parametrize("seed", range(2 * len(LONG) - 1))  # the last one lasts a day, so it is played once
 def test_a_long_world_follows_its_script(seed):
     assert_follows_script(long_scripted_world(seed))
 

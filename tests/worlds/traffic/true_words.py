@@ -9,7 +9,7 @@ from tests.worlds.rules.statements import DURATION, Cost, Lasted, Recovered, Sin
 from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.downtime import failed_shares
 from tests.worlds.traffic.evidence import UNLUCKY_FAILURES
-from tests.worlds.traffic.model import CHECKS, CLIENTS, SERVERS, zone_of
+from tests.worlds.traffic.model import CHECKS, CLIENTS, RARE_PART, SERVERS, zone_of
 from tests.worlds.traffic.truth import TICK, Failure, TrafficTruth
 from tests.worlds.world import Service
 
@@ -66,6 +66,9 @@ def _untrue_diagnosis(truth: TrafficTruth, page: Message, failure: Failure) -> I
     zones = {zone_of(failure.host)} if failure.host in traffic.hosts(SERVERS) else set()
     named = set(ZONE.findall(page.text))
     knows_zones = SERVERS in sources and not traffic.prometheus_every and not truth.gaps(service)
+    if failure.part == RARE_PART:  # all of its requests go to the first server, but they may be too few to show that
+        zones = {zone_of("server1")}
+        knows_zones = False
     is_true = named == zones if knows_zones else named <= zones
     yield from truth.check(is_true, Violation(page.at, "true_zone", f"{page}, which names the zones {sorted(named)}"))
 
