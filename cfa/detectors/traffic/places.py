@@ -21,8 +21,6 @@ KEPT_TICKS = 6
 FORGET_SECONDS = 600.0
 MIN_MISSING_FAILURES = 10
 """The other places are known to work if they would have had this many failures at the worst one's rate."""
-MIN_FAILURES_TO_PLACE = 10
-"""Fewer may all be in one place by chance."""
 LASTING_TICKS = 3
 """A single burst shows in fewer ticks than this."""
 MIN_OTHER_CLIENTS = 2
@@ -97,7 +95,7 @@ class Places(msgspec.Struct):
     def concentration(self, dimension: Dimension, healthy_share: float) -> str | None:
         """Return the one place that has the failures while others work, or None."""
         requests, failures = self._counts(dimension)
-        if failures.total() < MIN_FAILURES_TO_PLACE:
+        if not failures:
             return None
         [(place, own_failures)] = failures.most_common(1)
         other_failures = failures.total() - own_failures
