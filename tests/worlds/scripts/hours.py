@@ -118,9 +118,9 @@ def a_dead_tenant_updates_the_ticket_once(script: Script) -> None:
 def a_dead_tenants_ticket_ends_when_it_works(script: Script) -> None:
     _count_rarely(script)
     script.change_traffic(rare_every=150)
-    script.fail(0, 3700, 1.0, part=RARE_PART)
+    script.fail(0, 1900, 1.0, part=RARE_PART)
     script.expect("TICKET", 1620, 1680, says="legacy")
-    script.expect("RESOLVED", 3750, 4000)
+    script.expect("RESOLVED", 1950, 2200)
 
 
 def a_quiet_service_pages_with_ten_failures_in_an_hour(script: Script) -> None:
