@@ -112,6 +112,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         elif due and not alert.has_fired:
             alert.fire("one_customer_alone")
 
+        for failure in self.failures:
+            if failure.echo_of and failure.key in self.coverage.covered:
+                # A balancer is seen to have stopped failing by itself only once a whole level is explained.
+                self.last_count = (failure.level.since, failure.level.since + failure.sample_seconds)
+
         failing = self._failing(alert)
         current = [failure for failure in failing if failure.has_failed_in_tick]
         # During a recovery, the description stays that of the failure. So it does while only a slower source's echo is left.

@@ -10,7 +10,7 @@ from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
-from cfa.messages.description import Description, Situation, latest_start, some_of
+from cfa.messages.description import MAX_NAMES, Description, Situation, latest_start, some_of
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
@@ -98,15 +98,23 @@ def _open_message(
     )
     owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
     related = [Fact("Already failing", situation.names(incident.related))] if incident.related else []
-    facts = [
-        *_note_facts(incident, situation.at),
-        *description.facts,
-        *related,
-        *cost_facts(situation, description),
-        *owners,
-    ]
+    cost = list(cost_facts(situation, description))
+    if _is_first_about_parts(incident):
+        # Not all facts may fit. The title names the tenants, and only their cost says how urgent this is.
+        details = [*cost, *description.facts, *related]
+    else:
+        details = [*description.facts, *related, *cost]
+    facts = [*_note_facts(incident, situation.at), *details, *owners]
     step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
     return _with_facts(message, facts, Fact("Next", step))
+
+
+def _is_first_about_parts(incident: Incident) -> bool:
+    """Return whether only a few tenants or routes fail, and no further one is the news."""
+    traffic = incident.affected[0].only_traffic if incident.affected else None
+    if traffic is None or traffic.further_parts:
+        return False
+    return traffic.is_limited_to_parts and traffic.part_count <= MAX_NAMES
 
 
 def _acknowledgements(situation: Situation) -> str:

@@ -134,7 +134,8 @@ def _charge_scattered(
 
         # 12. Errors that are there before and after an outage count beside it, whatever the next steps take off.
         #     Down 400–460, and a tenth fails in 0–300 and in 600–900. Then 300–600 adds at least a tenth of 240 s.
-        lower_limits.append(standing_errors(own, charged))
+        #     If the source's own record has all of that interval's failed requests, none are left for this.
+        lower_limits.append(at_most(standing_errors(own, charged), without_counted(own, counted, counts)))
 
         # 13. Callers retry. So if this source has no record of an outage, an interval within a minute of it adds
         #     nothing, unless it has over 20 times the downtime, planned or not. A blip of under ten seconds is none,

@@ -128,7 +128,8 @@ class Replicas:
     def counted_since(self, page: ProcessSnapshot, at: float) -> float:
         """Return when the page's increases began: at its replica's last stored page, or at a new replica's start."""
         replica = self._replica_of(page)
-        if replica is not None and replica.seen_at != at:
+        # A burst enters a new replica with this time, and with an empty baseline.
+        if replica is not None and (replica.seen_at != at or replica.baseline.counters):
             return min(replica.seen_at, at)  # the clock may have been set back
         return page.started_at or at
 

@@ -8,8 +8,8 @@ from tests.end_to_end import demo_visitor
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="traffic")]
 
 WORDS_OF_PAGES = {
-    "tenant": ("fail for tenant elm", "at the servers", "at the clients; checks see nothing"),
-    "balancer": ("at the clients; servers and checks see nothing",),
+    "tenant": ("tenant elm is down", "mostly HTTP 500", "Seen by servers and clients; checks see nothing"),
+    "balancer": ("Seen by clients; servers and checks see nothing",),
     "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks"),
     "zone": ("of probes in zone az1",),
 }

@@ -68,7 +68,7 @@ def describe(
         healthy_sources=tuple(healthy),
         failures=sum(each.bad for each in counted),
         requests=sum(each.requests for each in counted),
-        status=_commonest_status(shown, sources) or _commonest_status(relevant, sources),
+        status=_commonest_status(of_parts if is_limited else shown, sources) or _commonest_status(relevant, sources),
         part_label=label or next((source.part_label for source in sources.values() if source.part_label), ""),
         worst_parts=tuple(parts[:MAX_WORST_PARTS]),
         part_count=len(parts) if is_limited else 0,

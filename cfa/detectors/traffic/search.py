@@ -82,7 +82,8 @@ class Search:
             self._recount_whole(whole, departed=failures.keys() - outside_whole)
         elif WHOLE not in self._subjects.suspects:
             for candidate in alike:
-                self._open(candidate)
+                if not self._is_ahead_of_whole(candidate):
+                    self._open(candidate)
 
     # --- The rule ---
 
@@ -122,6 +123,14 @@ class Search:
     def _judge_whole(self) -> None:
         verdicts = self._rule.judge_whole(self._counts_of(WHOLE))
         self._open(_candidate(WHOLE, verdicts, 0))
+
+    def _is_ahead_of_whole(self, candidate: _Candidate) -> bool:
+        """Return whether a part fills the hour's window only by chance before the whole, which is about to."""
+        if candidate.is_met[:HOUR].any():
+            return False
+        counts = self._counts_of(WHOLE)
+        latest = counts.between(self._end - WINDOWS[HOUR].seconds / 3, self._end)
+        return bool(latest.share >= self._rule.judge_whole(counts).limit[HOUR, 0])
 
     def _open(self, candidate: _Candidate) -> None:
         """Open a failure if the counts of a window prove that it has lasted, and goes on. Otherwise it is a suspect."""

@@ -115,6 +115,7 @@ class ServiceTraffic(msgspec.Struct):
         subjects = source.subjects
         everything = table.together()
         in_whole = subjects.in_whole(table)
+        unmuted = table.together(~subjects.history.mask(subjects.muted))
         complete_until = source.hosts.complete_until(source.sample_seconds)
         reasons = self._end_reasons(name, everything, service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
@@ -124,6 +125,8 @@ class ServiceTraffic(msgspec.Struct):
             echo_of = self._follow_echo(name, level) if subject == WHOLE else ()
             shown = shown_time(failure, counts, complete_until)
             sums = counts.between(*shown)
+            # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
+            compared = unmuted if subject == WHOLE else everything
             yield TrafficFailure(
                 source=name,
                 part=subject,
@@ -137,7 +140,7 @@ class ServiceTraffic(msgspec.Struct):
                 level=level,
                 shown_time=shown,
                 share=float(sums.share) or failure.counted.share,
-                share_of_all=float(share_of(sums.failed, everything.between(*shown).requests)),
+                share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),
                 echo_of=echo_of,
                 is_muted=muted.issuperset(echo_of or [subject]),
                 has_failed_in_tick=failure.failed_at == now,

@@ -84,8 +84,9 @@ class StandingErrors(msgspec.Struct):
         return StandingReport(description=None, has_successes=has_successes)
 
     def _lacks_counts(self, source: SourceTraffic, policy: Policy, now: float) -> bool:
-        """Return whether an open ticket may rest on counts that a new ``part`` setting, or an upgrade, has dropped."""
-        if now - source.split_at < HOUR_SECONDS or now == self.first_reviewed_at:
+        """Return whether an open ticket may rest on counts that an outage, a new ``part`` setting or an upgrade took."""
+        dropped_at = max(source.subjects.whole_failed_at, source.split_at)
+        if now - dropped_at < HOUR_SECONDS or now == self.first_reviewed_at:
             return True
         is_first_hour = now - self.first_reviewed_at < HOUR_SECONDS
         return is_first_hour and bool(_overall(source.subjects, now).share > policy.allowed)

@@ -72,7 +72,8 @@ class Allowance(Enum):
     TICK = "Traffic is judged in ticks, so a failure is dated to a tick, on top of the time that a count covers.", 10.0
     HEALTHY_COUNTS = "Like any partial failure, failing traffic may need a healthy minute for its all-clear.", 60.0
     SMALL_DOWNTIME = "Downtime from counts is right within a tenth, or within this if it is short.", 10.0
-    TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 150.0
+    TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 180.0
+    FAILOVER_IN_TWO_COUNTS = "Two counts in a row that have lost under ten seconds may be one failover."
     LATE_TO_SHOW = "A page covers a further failure unless a count has shown its subject healthy since."
     BURST_NEARBY = "A burst of background errors just before or after a failure looks like a part of it."
     COUNTING_STARTS_AGAIN = "After a gap in the counts, the first sample may be only a baseline for the next."

@@ -48,7 +48,7 @@ def a_balancer_fails_beside_a_silenced_tenant(script: Script) -> None:
     script.fail(40, 320, 1.0, part="acme")
     script.fail(130, 140, 0.4, sources=(CLIENTS,))
     script.pages(130)
-    script.clears(270)
+    script.expect("RESOLVED .*back after", 290, 330)  # the two sources must first agree for up to a minute
 
 
 def a_balancer_fails_beside_an_acknowledged_tenant(script: Script) -> None:

@@ -122,7 +122,9 @@ def _lossy_gaps(truth: TrafficTruth, service: Service) -> list[Span]:
     """Return the gaps that may lose downtime. After a delay or a restart, a metrics page still has every request."""
     sources = {source for each in truth.faults(service.name) for source in each.sources}
     gaps = truth.gaps(service, sources)
-    is_charged_by_counts = sources - {CHECKS} and not service.traffic.uptime_from
+    counted_starts = {each.at for each in truth.faults(service.name) if not each.is_of_checks}
+    are_all_counted = all(each.at in counted_starts for each in truth.faults(service.name))
+    is_charged_by_counts = are_all_counted and not service.traffic.uptime_from
     if service.traffic.prometheus_every or not is_charged_by_counts or _excluded(truth, service.name):
         return gaps
     return gaps if truth.world.happenings(("reset",), service.name) else []

@@ -111,11 +111,12 @@ class Draft:
     def add_background(self, seconds: int) -> None:
         """Add what real sites have: scattered errors, small bursts, and a rarely used part that always fails.
 
-        None of it is enough for a page. That takes less in a quiet service, by chance, and in a long world.
+        None of it is enough for a page. That takes less in a quiet service, in a long world, and beside a mild fault.
         """
         traffic = self.main.traffic
         share = self.pick(0.00005, 0.0005, 0.001, 0.002)
-        if traffic.rate < 20 or seconds > 900:
+        has_mild_fault = any(each.kind == "requests_fail" and each.share < 0.005 for each in self.events)
+        if traffic.rate < 20 or seconds > 900 or has_mild_fault:
             share = min(share, 0.0005)
         self.add(0, "background", seconds=seconds, share=share, sources=traffic.sources)
         for _ in range(self.pick(0, 1, 2)):

@@ -16,6 +16,7 @@ from tests.worlds.world import CLOCK_STEPS, MUTES, Destination, Event, Service
 # The manual's figures.
 TICK = 10.0
 MIN_WAIT = 30.0
+FAILOVER = 10.0
 TICKET_WAIT = 60.0
 OUTLASTS_AFTER = 30.0
 """Failed requests outlast a needed service if they are from so long after its recovery."""
@@ -223,7 +224,12 @@ class TrafficTruth(Truth):
 
     def page_deadline(self, failure: Failure, since: float | None = None) -> float:
         """Return when a failure must have paged, counting from its start unless ``since`` is given."""
-        return self.deadline(failure, since or failure.at, failure.seconds_to_page, self.possible_mutes(failure))
+        seconds = failure.seconds_to_page
+        sample = self.sample_seconds(failure.service)
+        may_be_failover = MIN_WAIT <= seconds <= sample and failure.part_share * sample < FAILOVER
+        if self.allows(Allowance.FAILOVER_IN_TWO_COUNTS, may_be_failover):
+            seconds = 2 * sample
+        return self.deadline(failure, since or failure.at, seconds, self.possible_mutes(failure))
 
     # --- People ---
 
