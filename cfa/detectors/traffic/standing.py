@@ -122,7 +122,7 @@ def _errors_of_day(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
     subjects = source.subjects
-    table = subjects.history.table()
+    table = subjects.table_outside_outages()
     table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
     names = [*subjects.history.columns, WHOLE]
@@ -171,8 +171,8 @@ def _stands_out(errors: _Errors, overall: Sums) -> bool:
 
 
 def _overall(subjects: Subjects, now: float) -> Sums:
-    """Return a source's requests of the last day, and those that failed outside its outages."""
-    sums = subjects.history.table().between(now - DAY_SECONDS, inf)
+    """Return a source's requests of the last day outside its outages, and those of them that failed."""
+    sums = subjects.table_outside_outages().between(now - DAY_SECONDS, inf)
     return Sums(sums.requests.sum(), sums.failed[~subjects.history.mask(subjects.failures)].sum())
 
 

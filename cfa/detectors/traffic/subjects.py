@@ -8,11 +8,12 @@ import numpy as np
 
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import Failure
-from cfa.detectors.traffic.history import CountHistory
+from cfa.detectors.traffic.history import DAY_SECONDS, CountHistory
 from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.runs import FailedRuns
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
+from cfa.statistics.spans import Span, clip, union
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
@@ -54,6 +55,8 @@ class Subjects(msgspec.Struct, kw_only=True):
     half_hour_since: Timestamp = NEVER
     spells: dict[str, _Spell] = {}
     whole_failed_at: Timestamp = NEVER
+    past_outages: list[Span] = []
+    """The times of the last day for which the failed requests of the whole have been forgotten."""
 
     def usual_share(self, subject: str) -> float:
         """Return a subject's usual share, or NaN if it is unknown."""
@@ -91,6 +94,16 @@ class Subjects(msgspec.Struct, kw_only=True):
         """Return one subject's counts in a table."""
         return table.together(in_whole) if subject == WHOLE else table.select(self.history.columns[subject])
 
+    def table_outside_outages(self) -> CountTable:
+        """Return all counts, without the requests that only look good because their failures have been forgotten."""
+        table = self.history.table()
+        in_outages = np.zeros(len(table.until))
+        for span in self.past_outages:
+            in_outages += table.fractions(*span)
+        for row in np.flatnonzero(in_outages).tolist():
+            table.requests[row] = np.maximum(table.failed[row], table.requests[row] * (1 - in_outages[row]))
+        return table
+
     # --- Ends ---
 
     def forget_failed_requests(self, failures: Mapping[str, Failure]) -> None:
@@ -99,9 +112,10 @@ class Subjects(msgspec.Struct, kw_only=True):
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.
             dead = [part for part, run in self.runs.by_part.items() if whole.counted.share**run.count < OWN_RUN_CHANCE]
-            since[~self.history.mask(self.failures.keys() | (set(dead) - whole.parts))] = min(
-                whole.traced_to, whole.counted.since
-            )
+            began_at = min(whole.traced_to, whole.counted.since)
+            since[~self.history.mask(self.failures.keys() | (set(dead) - whole.parts))] = began_at
+            until = self.history.until
+            self.past_outages = clip(union([*self.past_outages, (began_at, until)]), until - DAY_SECONDS, until)
         for part in failures.keys() - {WHOLE}:
             since[self.history.columns[part]] = failures[part].traced_to
         self.history.forget_failures(since)

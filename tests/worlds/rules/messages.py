@@ -72,7 +72,7 @@ def standing_tickets(record: Record) -> set[str]:
     """Return the incidents that are about standing errors. Only a webhook is told the reason."""
     webhooks = {each.name for each in record.world.destinations if each.kind == "webhook"}
     bodies = [json.loads(each.body) for each in record.requests if each.destination in webhooks]
-    bodies = [body for body in bodies if body["status"] == "firing"]  # a page may end for that reason
+    bodies = [body for body in bodies if body.get("status") == "firing"]  # a page may end for that reason
     return {body["incident"]["id"] for body in bodies if body["commonAnnotations"].get("reason") == "standing_errors"}
 
 

@@ -25,7 +25,7 @@ def an_outage_stays_out_of_the_tickets_figures(script: Script) -> None:
     script.fail(40, 180, 1.0)
     script.pages(40)
     script.clears(220)
-    script.expect("TICKET", 120, 520, says=r"Outside outages, [23],\d{3} of")
+    script.expect("TICKET", 120, 520, says=r"\(0\.0(4[5-9]|5\d?) %\)")
 
 
 def less_than_twice_the_allowed_share_is_no_ticket(script: Script) -> None:
