@@ -73,6 +73,7 @@ class Allowance(Enum):
     HEALTHY_COUNTS = "Like any partial failure, failing traffic may need a healthy minute for its all-clear.", 60.0
     SMALL_DOWNTIME = "Downtime from counts is right within a tenth, or within this if it is short.", 10.0
     TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 180.0
+    BLIP_IN_ONE_COUNT = "A long count in which only some requests have failed does not show that this has lasted."
     FAILOVER_IN_TWO_COUNTS = "Two counts in a row that have lost under ten seconds may be one failover."
     LATE_TO_SHOW = "A page covers a further failure unless a count has shown its subject healthy since."
     BURST_NEARBY = "A burst of background errors just before or after a failure looks like a part of it."

@@ -131,7 +131,9 @@ def _may_share_a_page(truth: TrafficTruth, destination: Destination, failure: Fa
     if truth.causes_of(failure):  # the page of a needed service stands for what had begun by then
         pages = truth.pages_about(failure.service.needs, destination)
         is_own = destination.serves(truth.services[failure.service.needs])
-        if is_own and pages and failure.at <= pages[0].at + truth.blur(failure.service, failure.at):
+        # It pages again when its silence ends.
+        pages = [each for each in pages if each.at <= truth.page_deadline(failure)] or pages[:1]
+        if is_own and pages and failure.at <= pages[-1].at + truth.blur(failure.service, failure.at):
             return True
     others = [each for name in truth.services if name != failure.service.name for each in truth.faults(name)]
     return any(

@@ -64,7 +64,8 @@ def _may_have_enough(truth: TrafficTruth, destination: Destination, service: Ser
     paged = [
         Span(each.at, each.end)
         for each in failures
-        if truth.page_deadline(each) < each.end and truth.pages_about(service.name, destination, each.at, each.end)
+        if truth.page_deadline(each) < each.end
+        and truth.pages_about(service.name, destination, each.at, min(at, each.end))
     ]
     # The other parts' background still counts while one fails.
     return _reached_at(truth, service, [] if truth.background(service) else paged, 1 / CLEARLY) <= at

@@ -229,6 +229,8 @@ class TrafficTruth(Truth):
         may_be_failover = MIN_WAIT <= seconds <= sample and failure.part_share * sample < FAILOVER
         if self.allows(Allowance.FAILOVER_IN_TWO_COUNTS, may_be_failover):
             seconds = 2 * sample
+        elif self.allows(Allowance.BLIP_IN_ONE_COUNT, MIN_WAIT <= seconds < sample and failure.part_share < 1):
+            seconds = sample
         return self.deadline(failure, since or failure.at, seconds, self.possible_mutes(failure))
 
     # --- People ---
