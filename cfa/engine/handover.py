@@ -81,7 +81,9 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     else:
         alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
         traffic.mark_reported(service, report)
-    if standing := traffic.standing_errors(service, at):
+    if state.counters and state.counters.inherited.has_ticket_for(service):
+        alerts.monitor(service).standing.postpone(at)
+    elif standing := traffic.standing_errors(service, at):
         alerts.follow_standing_errors(service, standing, at)
 
 

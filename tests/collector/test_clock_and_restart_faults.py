@@ -194,6 +194,16 @@ async def live(day: Day, client: Client, senders: list[Canary | Program | Balanc
         day.now += STEP
 
 
+def assert_spread_since_previous_export(found: Sums, exported: Sums) -> None:
+    """An export covers minutes. Its requests must all be in the intervals from the previous export to its own."""
+    assert found.total() == exported.total()
+    exported_so_far = 0
+    for start, outcome in sorted(exported):
+        exported_so_far += exported[start, outcome]
+        before = sum(count for (at, _), count in found.items() if at < start)
+        assert before <= exported_so_far <= before + found[start, outcome]
+
+
 @pytest.fixture
 def berlin() -> AsyncIterator[None]:
     before = os.environ.get("TZ")
@@ -230,7 +240,7 @@ async def test_a_day_of_wrong_clocks_and_restarts_is_counted_exactly(
     for row in rows:
         found[row.series.vantage].update({(row.start, str(outcome)): count for outcome, count in row.counts.items()})
     assert +found[Vantage.CANARY] == +day.sums("canary")
-    assert +found[Vantage.CUSTOMER] == +day.sums("program")
+    assert_spread_since_previous_export(found[Vantage.CUSTOMER], day.sums("program"))
     storage, tables = open_storage(config.data_dir / "counters"), Sums()
     for (_, _, _, start, place), count in totals(storage).items():
         tables[start, place] += count

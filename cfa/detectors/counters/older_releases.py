@@ -82,6 +82,11 @@ class InheritedIncidents(AlertTracker):
         ]
         return max(incidents, key=lambda incident: SEVERITY_ORDER.index(incident.severity), default=None)
 
+    def has_ticket_for(self, service: str) -> bool:
+        """Return whether an open ticket stands for a service."""
+        tickets = [alert.incident for alert in self.open if alert.incident and alert.incident.severity == "ticket"]
+        return any(service in self._standings[ticket.id].services for ticket in tickets)
+
     def has_reported(self, alert: CounterAlert, severity: Severity, counter_set: CounterSet) -> bool:
         """Return whether incidents of at least this severity stand for a new alert."""
         incidents = (self.standing_for(table, counter_set) for table in counter_set.names_of(alert.rows))

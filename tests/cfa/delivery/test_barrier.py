@@ -36,7 +36,7 @@ PLACES = {
         lambda situation, *_: situation.incident.services,
     ),
     "mute matching": (["cfa.incidents.silence.Mute.covers"], lambda _, scope: scope.get("service", "")),
-    "routing": (["cfa.delivery.routes._matches"], lambda _, incident, *__: incident.services),
+    "routing": (["cfa.delivery.routes._scopes"], lambda incident, _: incident.services),
     "escalating": (["cfa.delivery.planning.current_routings"], lambda tracked, *_: tracked.incident.services),
     "comparing": (["cfa.delivery.planning.compare"], lambda facts, _: facts.alert.service),
     "narrowing": (["cfa.delivery.shown_incident.narrowed"], lambda incident, *_: incident.services),

@@ -105,9 +105,9 @@ def _a_tenant_has_standing_errors(draft: Draft) -> None:
     draft.scrape_often()
     draft.divide()
     draft.change_traffic(rate=1000)
-    draft.fail(draft.start, 230 + draft.long, 0.06, part="initech")
+    draft.fail(draft.start, 290 + draft.long, 0.06, part="initech")
     if draft.chance(0.6):
-        draft.fail(draft.start + 230, draft.long, 1.0, part="globex")
+        draft.fail(draft.start + 290, draft.long, 1.0, part="globex")
 
 
 OVERLAPPING_PLOTS = (
