@@ -39,6 +39,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, interval
 MIN_RETRIED_SHARE = 0.1
 """A milder outage causes too few retries to matter."""
 NEARLY_ALL = 0.99
+MIN_RECORDED_SHARE = 0.8
 """A record may miss a few failed requests. If a tenant has then given up, they must not stand for all the time left."""
 
 
@@ -88,7 +89,8 @@ def without_counted(scattered: IntervalShares, outages: Sequence[RecordedOutage]
             requests = max(MIN_REQUESTS, value_at(counts.requests, start))
             failed_left = round((failures[SHARE, column] - of_outages) * requests, 2)
             seconds_left = length(seen) - sum(seconds_between(downtime, *span) for span in seen)
-            if failed_left <= 0 or seconds_left <= 0 or of_outages >= NEARLY_ALL:
+            has_given_up = failures[SHARE, column] >= NEARLY_ALL and of_outages >= MIN_RECORDED_SHARE
+            if failed_left <= 0 or seconds_left <= 0 or has_given_up:
                 failures[SHARE, column] = 0.0
                 continue
             fraction_left = seconds_left / length(seen)
