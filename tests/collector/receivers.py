@@ -118,6 +118,8 @@ def _victoria(folder: Path, port: int) -> list[str]:
     return [
         program("victoria-metrics"), f"-storageDataPath={folder}/data", f"-httpListenAddr=127.0.0.1:{port}",
         "-retentionPeriod=1y", "-memory.allowedPercent=5",
+        # A write whose reply is lost at the shutdown must be repeated. Prometheus drops such a copy by itself.
+        "-dedup.minScrapeInterval=1ms",
     ]  # fmt: skip
 
 
