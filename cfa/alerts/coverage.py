@@ -43,7 +43,7 @@ class _Covered(msgspec.Struct):
 
 
 class Coverage(msgspec.Struct):
-    """What the pages of one alert cover. Failures are kept by their ``key``."""
+    """The failures that the pages of one alert cover. They are kept by their ``key``."""
 
     told_at: Timestamp | None = NEVER
     """The time of the latest page or news. It is None if whatever the next tick finds is known."""

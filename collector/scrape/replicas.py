@@ -48,7 +48,7 @@ class _Replica(NamedTuple):
 
 
 class SavedReplica(NamedTuple):
-    """What is kept of a replica across a restart. ``gone`` are the baseline's samples that its last ``page`` lacks."""
+    """A replica's state, saved across a restart. ``gone`` are the baseline's samples that its last ``page`` lacks."""
 
     page: ProcessSnapshot
     gone: dict[str, float]

@@ -40,7 +40,7 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
         return None
     if general := other.subjects.failures.get(WHOLE):
         if echo:
-            _begin_anew(whole, min(echo.until, general.traced_to))
+            _reset_start(whole, min(echo.until, general.traced_to))
         return None
     if echo is None:
         parts = tuple(other.subjects.failures or sorted(other.subjects.suspects.keys() - {WHOLE}))
@@ -57,12 +57,12 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
     has_lasted = seconds >= TRAFFIC_WAIT_SECONDS + source.sample_seconds + other.sample_seconds
     goes_on = _has_surplus(source, other, level.until - seconds / 4, level.until, standard_errors=0)
     if has_lasted and goes_on and _has_surplus(source, other, echo.until, level.until, STANDARD_ERRORS):
-        _begin_anew(whole, echo.until)
+        _reset_start(whole, echo.until)
         return None
     return Echo(parts, echo.until)
 
 
-def _begin_anew(whole: Failure, at: float) -> None:
+def _reset_start(whole: Failure, at: float) -> None:
     whole.worked_at = at
     whole.traced_to = at
 

@@ -39,7 +39,7 @@ class OutageCounts(NamedTuple):
 
 
 class Cost(msgspec.Struct, frozen=True):
-    """What a failure has cost the service ``overall``, and each part that it names, ``until`` some time."""
+    """A failure's downtime ``until`` some time, for the service ``overall`` and for each part that it names."""
 
     until: Timestamp
     overall: Meter = Meter()

@@ -82,7 +82,7 @@ class _Limit(NamedTuple):
 
 
 class Verdicts(NamedTuple):
-    """What the rule says of some subjects."""
+    """The result of the paging rule for some subjects."""
 
     is_met: Array
     limit: Array

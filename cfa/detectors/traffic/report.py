@@ -135,7 +135,7 @@ class StandingReport(NamedTuple):
 
 
 class KnownOfService(NamedTuple):
-    """What a tick must know of a service beyond its counts."""
+    """The state of a service's alert, checks and mutes, which a tick needs besides the counts."""
 
     incident: str | None
     """The incident that its failing traffic belongs to."""

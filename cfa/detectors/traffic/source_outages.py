@@ -33,7 +33,7 @@ MIN_RETRIED_SECONDS = 3.0
 
 
 class EndedOutage(NamedTuple):
-    """What later outages must know of one that is on record."""
+    """The subject and times of a recorded outage, kept so that later ones do not charge it again."""
 
     subject: str
     since: Timestamp
