@@ -12,11 +12,11 @@ from pathlib import Path
 import numpy as np
 
 from cfa.state.database import Commit, EngineDatabase
-from cfa.statistics.spans import Stretch
 from cfa.uptime.record import RecordedOutage
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series

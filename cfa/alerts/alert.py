@@ -21,8 +21,8 @@ from cfa.alerts.signs import are_new, failing_signs
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import TargetKey
-from cfa.statistics.spans import Stretch, whole_second
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.model.spans import Stretch, whole_second
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
 from fivenines_core.wire.incident import FailureExample, Severity, Span
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp

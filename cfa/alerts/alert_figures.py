@@ -7,9 +7,9 @@ from cfa.alerts import extent
 from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.checks.results import StillHealthy
-from cfa.statistics.spans import Stretch, clip, length, worst_of
 from cfa.uptime.charged_once import Measurement, downtime_seconds
 from cfa.uptime.recorder import UptimeRecorder
+from fivenines_core.model.spans import Stretch, clip, length, worst_of
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 

@@ -9,7 +9,7 @@ from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
 from cfa.detectors.traffic.report import WHOLE, TrafficFailure
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS
-from cfa.statistics.spans import Span, whole_second
+from fivenines_core.model.spans import Span, whole_second
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 

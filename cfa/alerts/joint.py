@@ -22,8 +22,8 @@ from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS
-from cfa.statistics.spans import Span, Stretch
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import FailingTraffic
 

@@ -24,7 +24,7 @@ from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey, locations
 from cfa.detectors.checks.vote import Timing, Vote
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.recovery_reasons import BLIP
-from cfa.statistics.spans import Stretch, whole_second
+from fivenines_core.model.spans import Stretch, whole_second
 from fivenines_core.wire.incident import LEARNED_LATE, Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import CutOff

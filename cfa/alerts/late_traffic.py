@@ -6,8 +6,8 @@ from typing import NamedTuple
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.detectors.traffic.report import TrafficFailure
 from cfa.incidents.needs import TRAFFIC_RECONNECT_SECONDS
-from cfa.statistics.spans import Span
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.model.spans import Span
 
 SAME_START_SECONDS = 60.0
 """Traffic may show an outage this much sooner than a check that runs once a minute."""

@@ -32,10 +32,10 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.incidents.silence import ids_covering
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
-from cfa.statistics.spans import Span
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.placement import IsGone
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
 

@@ -21,8 +21,8 @@ from cfa.incidents.renaming import with_current_names
 from cfa.incidents.silence import Mute
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.packing import pack, unpack
-from cfa.statistics.spans import union
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.spans import union
 from fivenines_core.model.subject import service_of
 
 State = dict[str, Any]

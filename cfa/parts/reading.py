@@ -9,12 +9,12 @@ import numpy as np
 
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import chunk_seconds, split
-from cfa.statistics.spans import Span
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.dead_runs import dead_runs, gaps_in
 from cfa.uptime.ledger.own_probes import counts_own_probes, without_own_probes
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.unexplained import ACTIVE_SECONDS, active_time, unexplained_outages
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import interval_of, whole_intervals
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.totals import Totals, merge_totals

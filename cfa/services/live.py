@@ -23,11 +23,11 @@ from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_shares
 from cfa.services.refresh import BackgroundRefresh
 from cfa.state.database import EngineDatabase
-from cfa.statistics.spans import Span, clip, subtract, union
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.estimate import LedgerShares
 from cfa.uptime.planned import excluded_windows
 from cfa.uptime.record import MEMORY_SECONDS
+from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of

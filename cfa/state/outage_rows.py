@@ -9,8 +9,8 @@ import msgspec
 
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.recovery_reasons import BLIP
-from cfa.statistics.spans import Stretch
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.incident import LEARNED_LATE
 
 _SCHEMA = "CREATE TABLE outages (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID"

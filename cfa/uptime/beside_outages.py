@@ -10,17 +10,6 @@ from math import inf
 
 import numpy as np
 
-from cfa.statistics.spans import (
-    Span,
-    Stretch,
-    added_up,
-    clip,
-    length,
-    seconds_between,
-    stretches_between,
-    subtract,
-    union,
-)
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.ledger.estimate import MIN_REQUESTS, SourceCounts
 from cfa.uptime.ledger.interval_shares import (
@@ -34,6 +23,17 @@ from cfa.uptime.ledger.interval_shares import (
 from cfa.uptime.pieces import Piece
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.spans import (
+    Span,
+    Stretch,
+    added_up,
+    clip,
+    length,
+    seconds_between,
+    stretches_between,
+    subtract,
+    union,
+)
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between, whole_intervals
 
 MIN_RETRIED_SHARE = 0.1

@@ -16,7 +16,6 @@ import msgspec
 
 from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
-from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract, union
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
@@ -25,6 +24,7 @@ from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.marks import NEVER

@@ -11,7 +11,7 @@ from math import ceil, sqrt
 from typing import NamedTuple
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.statistics.spans import Span, Stretch, added_up, clip, seconds_between, subtract, union, worst_of
+from fivenines_core.model.spans import Span, Stretch, added_up, clip, seconds_between, subtract, union, worst_of
 
 COMPARED_SECONDS = 300.0
 SHORT_BLIP_SECONDS = 10.0

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from math import inf
 from typing import Literal, NamedTuple
 
-from cfa.statistics.spans import Span, Stretch, clip, seconds_between, subtract
 from cfa.uptime.beside_outages import flagged_outside, standing_errors, uncounted, without_counted
 from cfa.uptime.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
@@ -23,6 +22,7 @@ from cfa.uptime.older_releases import with_earlier_figures
 from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
+from fivenines_core.model.spans import Span, Stretch, clip, seconds_between, subtract
 
 
 class LedgerDowntime(NamedTuple):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import Timestamp
 
 SAME_FAULT_FACTOR = 1.5

@@ -6,12 +6,12 @@ twelve requests would cost two minutes.
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from cfa.statistics.spans import Span, Stretch, clip, subtract, union
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.dead_runs import dead_runs
 from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartRequests
 from cfa.uptime.record import FailedRequests, RecordedOutage
+from fivenines_core.model.spans import Span, Stretch, clip, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 

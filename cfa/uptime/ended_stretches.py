@@ -2,7 +2,7 @@
 
 import msgspec
 
-from cfa.statistics.spans import Stretch, worst_of
+from fivenines_core.model.spans import Stretch, worst_of
 
 MAX_STRETCHES = 256
 """If an outage has more ended stretches than this, neighbouring ones are joined."""

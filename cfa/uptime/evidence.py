@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cfa.config.policy import LONE_CLIENT_SHARE
-from cfa.statistics.spans import Span, union
 from cfa.uptime.ledger.estimate import SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.marks import NEVER
 
 

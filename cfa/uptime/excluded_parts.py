@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from cfa.statistics.spans import Stretch, added_up, seconds_between, stretches_between
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.spans import Stretch, added_up, seconds_between, stretches_between
 
 ECHO_FACTOR = 1.15
 """A source that has up to this many times the other's downtime has only counted the same failed requests again."""

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from cfa.statistics.spans import Span, Stretch, clip, subtract
 from cfa.uptime.ledger.interval_shares import SHARE, Failures, columns_between
+from fivenines_core.model.spans import Span, Stretch, clip, subtract
 
 MIN_LISTED_SHARE = 0.05
 """Milder failures stay among the scattered ones. Otherwise each restart would list the usual errors as an outage."""

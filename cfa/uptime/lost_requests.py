@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from math import isclose
 from typing import NamedTuple
 
-from cfa.statistics.spans import Span
 from cfa.uptime.ledger.estimate import MIN_REQUESTS, SourceCounts
 from cfa.uptime.ledger.interval_shares import columns_between, value_at
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 SAME_SUCCESSES_TOLERANCE = 0.25

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cfa.statistics.spans import Stretch
 from cfa.uptime.ledger.interval_shares import START, Failures, IntervalShares
 from cfa.uptime.scattered import less_charged, without_explained
+from fivenines_core.model.spans import Stretch
 
 
 def with_earlier_figures(

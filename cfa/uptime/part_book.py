@@ -11,7 +11,6 @@ from math import inf
 from msgspec import structs
 
 from cfa.incidents.silence import matches
-from cfa.statistics.spans import Span, seconds_between
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.dead_parts import dead_outages
 from cfa.uptime.evidence import UptimeEvidence
@@ -24,6 +23,7 @@ from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
 from cfa.uptime.unexplained import active_time, on_top_of, unexplained_outages
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span, seconds_between
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

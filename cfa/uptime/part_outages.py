@@ -13,13 +13,13 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from cfa.statistics.spans import Stretch, seconds_between, worst_of
 from cfa.uptime.ledger.estimate import MIN_REQUESTS, TRAFFIC_SOURCES, SourceCounts
 from cfa.uptime.ledger.interval_shares import columns_between, value_at
 from cfa.uptime.ledger.part_counts import PartRequests
 from cfa.uptime.record import FailedRequests, RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.spans import Stretch, seconds_between, worst_of
 from fivenines_core.model.subject import part_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 

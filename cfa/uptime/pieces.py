@@ -5,10 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from cfa.statistics.spans import Span, Stretch, intersect, subtract, union
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.spans import Span, Stretch, intersect, subtract, union
 
 
 class Piece(NamedTuple):

@@ -13,8 +13,8 @@ import msgspec
 
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import matches
-from cfa.statistics.spans import Span, union
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.spans import Span, union
 from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.exclusion import LedgerExclusion
 

@@ -9,8 +9,8 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from cfa.statistics.spans import Span, Stretch, clip, intersect, union
 from cfa.uptime.charged_once import Measurement
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource

@@ -7,9 +7,9 @@ from math import ceil, floor, inf
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
-from cfa.statistics.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
+from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Outcome

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from cfa.statistics.spans import Span, Stretch, clip, intersect, length
 from cfa.uptime.ledger.interval_shares import SHARE, START, Failures, IntervalShares, columns_between
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 LATE_SECONDS = 60.0

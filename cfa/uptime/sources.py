@@ -8,11 +8,11 @@ does not grow with the number of tenants or routes.
 from math import inf
 from typing import NamedTuple
 
-from cfa.statistics.spans import Span, subtract, union
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CLIENTS, SERVERS
 from cfa.uptime.timeline import Timeline, Uptime
+from fivenines_core.model.spans import Span, subtract, union
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 _IN_LEDGER: dict[TrafficSource, tuple[int, ...]] = {"servers": (SERVERS,), "clients": CLIENTS}

@@ -10,13 +10,13 @@ from functools import cached_property
 from math import inf
 from typing import Literal, NamedTuple
 
-from cfa.statistics.spans import Stretch, clip, length, union
 from cfa.uptime.corrections import LedgerDowntime, charge
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.pieces import Piece
 from cfa.uptime.same_outage import SameOutage, same_outages
 from cfa.uptime.scattered import LATE_SECONDS
 from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.spans import Stretch, clip, length, union
 from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9

@@ -11,13 +11,13 @@ from math import inf
 
 import msgspec
 
-from cfa.statistics.spans import Span, Stretch, added_up, seconds_between, stretches_between, union
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.interval_shares import NO_FAILURES
 from cfa.uptime.lost_requests import max_lost_seconds
 from cfa.uptime.record import OTHER_SOURCE, RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from cfa.uptime.timeline import Timeline
+from fivenines_core.model.spans import Span, Stretch, added_up, seconds_between, stretches_between, union
 from fivenines_core.wire.interval import whole_intervals
 from fivenines_core.wire.traffic import EvidenceSource
 

@@ -15,7 +15,6 @@ from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
 from cfa.reports.model.period import Period
 from cfa.services.reading import read_shares
-from cfa.statistics.spans import Span
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
@@ -23,6 +22,7 @@ from fivenines.analysis.frames import CountFrames, outage_frame
 from fivenines.analysis.uptime_frames import downtime_frame, part_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 Time = str | float | dt.date

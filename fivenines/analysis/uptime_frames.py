@@ -6,10 +6,10 @@ import pandas as pd
 
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
-from cfa.statistics.spans import Span
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
+from fivenines_core.model.spans import Span
 
 UPTIME_COLUMNS = {
     "uptime": "float64",

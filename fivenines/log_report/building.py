@@ -10,12 +10,12 @@ from cfa.config import CfaConfig
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.statistics.spans import clip, union
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums
 from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, outage_summary
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion

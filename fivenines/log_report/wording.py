@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from cfa.reports.model.report import Downtime, Report
-from cfa.statistics.spans import Span, clip, length
 from fivenines_core.model.formatting import duration, failed_percent, percent
+from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import OTHER
 
 WORST_PARTS = 10

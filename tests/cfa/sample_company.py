@@ -12,10 +12,10 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.audience import OPERATORS, Audience
 from cfa.reports.model.report import Report, ReportedIncident
 from cfa.reports.rendering.page import render
-from cfa.statistics.spans import Stretch
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage
 from fivenines.config import load
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome

@@ -10,11 +10,11 @@ from cfa.incidents.incident import Incident
 from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedIncident
-from cfa.statistics.spans import Span, Stretch
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentEvidence, TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage

@@ -9,8 +9,8 @@ from zoneinfo import ZoneInfo
 
 from cfa.api.public.impact import Impact
 from cfa.statistics.objective import availability
-from cfa.statistics.spans import Span
 from cfa.uptime.timeline import Timeline, Uptime
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.public_status import Day, State
 
 DAYS = 90

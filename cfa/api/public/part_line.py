@@ -26,11 +26,11 @@ from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from cfa.parts.state import part_state
-from cfa.statistics.spans import Span, insert, subtract, union
 from cfa.uptime.book import DOWN_SHARE
 from cfa.uptime.timeline import DowntimeRow, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import page_after
+from fivenines_core.model.spans import Span, insert, subtract, union
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire import public_status as public
 

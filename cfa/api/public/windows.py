@@ -11,7 +11,7 @@ from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import Mute, matches
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.model.status_page import MAIN_PAGE, is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire import public_status as public

@@ -19,8 +19,8 @@ import msgspec
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.vote import Timing
-from cfa.statistics.spans import Stretch, whole_second, worst_of
 from cfa.uptime.ended_stretches import EndedStretches
+from fivenines_core.model.spans import Stretch, whole_second, worst_of
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 

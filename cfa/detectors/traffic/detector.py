@@ -19,10 +19,10 @@ from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.usual import UsualShares
 from cfa.statistics.count_policy import TICK_SECONDS
-from cfa.statistics.spans import Span
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage

@@ -9,7 +9,7 @@ from math import inf
 import msgspec
 
 from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import NUMBER_SIGN
 

@@ -4,7 +4,7 @@ from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.failure import RECENT_FAILURES, Failure
 from cfa.detectors.traffic.report import Level
 from cfa.statistics.shares import evidence_against
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 
 LEVEL_SECONDS = 45.0
 EDGE_FRACTION = 1 / 6

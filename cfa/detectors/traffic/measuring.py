@@ -13,11 +13,11 @@ import numpy as np
 
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.statistics.shares import evidence_of_difference
-from cfa.statistics.spans import Span, Stretch, clip, length, stretches_between
 from cfa.uptime.counted_downtime import JOINED_SECONDS, SAME_FAULT_FACTOR
 from cfa.uptime.part_outages import TOTAL_SHARE
 from cfa.uptime.record import FailedRequests
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
+from fivenines_core.model.spans import Span, Stretch, clip, length, stretches_between
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 MIN_REQUESTS_FOR_SHARE = 5

@@ -6,8 +6,8 @@ from itertools import pairwise
 
 import msgspec
 
-from cfa.statistics.spans import Span, Stretch
 from cfa.uptime.record import FailedRequests
+from fivenines_core.model.spans import Span, Stretch
 
 EXACT_INTERVALS = 3
 """So many intervals at each end of a failure may have other failed requests of its subject as well."""

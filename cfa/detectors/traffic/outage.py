@@ -14,10 +14,10 @@ from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.measuring import KnownTimes, Steps, edges_of_total_failure, sudden_changes
 from cfa.detectors.traffic.meter import Meter
 from cfa.detectors.traffic.report import WHOLE
-from cfa.statistics.spans import Span, Stretch
 from cfa.uptime.ended_stretches import MAX_STRETCHES
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 

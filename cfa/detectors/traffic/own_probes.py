@@ -2,7 +2,7 @@
 
 import msgspec
 
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import Timestamp
 
 WAIT_SECONDS = 130.0

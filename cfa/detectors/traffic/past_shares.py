@@ -13,10 +13,10 @@ from cfa.detectors.traffic.paging_rule import DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.subjects import BROKEN_SHARE
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
-from cfa.statistics.spans import Stretch
 from cfa.uptime.ledger.counting import good_and_bad, is_counted
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.spans import Stretch
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.totals import Totals

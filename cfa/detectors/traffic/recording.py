@@ -17,8 +17,8 @@ from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import RELABEL_SECONDS, SourceTraffic
 from cfa.detectors.traffic.source_outages import SourceOutages, knows_parts
 from cfa.statistics.count_policy import TICK_SECONDS
-from cfa.statistics.spans import Span, Stretch, added_up
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.spans import Span, Stretch, added_up
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 Sources = Mapping[TrafficSource, SourceTraffic]

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from cfa.statistics.spans import Span, Stretch
+from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource

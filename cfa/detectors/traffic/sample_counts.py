@@ -8,7 +8,7 @@ from typing import NamedTuple, Self
 
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.tally import Tally
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.series import PartReadings
 
 

@@ -22,9 +22,9 @@ from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.shares import share_of
-from cfa.statistics.spans import clip
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import page_after
+from fivenines_core.model.spans import clip
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import OTHER, UNSPLIT, TrafficSource

@@ -16,9 +16,9 @@ from cfa.detectors.traffic.outage import Cost, OutageCounts, TrafficOutage
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.subjects import Subjects
-from cfa.statistics.spans import Span, Stretch, added_up, stretches_between
 from cfa.uptime.counted_downtime import KEPT_SECONDS
 from cfa.uptime.part_outages import STRAY_FRACTION
+from fivenines_core.model.spans import Span, Stretch, added_up, stretches_between
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 

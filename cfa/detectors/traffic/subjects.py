@@ -13,7 +13,7 @@ from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_U
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.runs import FailedRuns
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
-from cfa.statistics.spans import Span, clip, union
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 

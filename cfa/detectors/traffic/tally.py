@@ -5,7 +5,7 @@ from typing import Self
 
 import msgspec
 
-from cfa.statistics.spans import Span
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 _NO_FAILURE: Span = (NEVER, NEVER)

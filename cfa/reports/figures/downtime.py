@@ -9,9 +9,9 @@ from itertools import pairwise
 from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
-from cfa.statistics.spans import clip, union
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.timeline import DowntimeRow
+from fivenines_core.model.spans import clip, union
 
 MIN_EXPLAINED = 0.5
 """A needed service is the cause of an outage if it was down for this fraction of it."""

@@ -13,12 +13,12 @@ from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
-from cfa.statistics.spans import clip
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
 from cfa.uptime.timeline import DowntimeRow
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import clip
 from fivenines_core.model.subject import owner_of, part_of
 
 

@@ -7,10 +7,10 @@ from math import inf
 from msgspec import structs
 
 from cfa.reports.model.period import Period
-from cfa.statistics.spans import clip, length
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.record import RETENTION_SECONDS
+from fivenines_core.model.spans import clip, length
 from fivenines_core.model.subject import owner_of, part_of
 
 MAX_IDLE_SECONDS = 7 * 86_400

@@ -5,9 +5,9 @@ from math import ceil
 
 from cfa.reports.model.sources import SourceHistory
 from cfa.services.history import uptime_by_step
-from cfa.statistics.spans import clip
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
+from fivenines_core.model.spans import clip
 
 STEP_SECONDS = (10, 60, 300, 900, 3_600, 14_400, 86_400)
 MAX_STEPS = 200

@@ -22,12 +22,12 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.spans import Span, Stretch, clip, insert
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
 from cfa.uptime.ledger.counting import good_and_bad
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
 from cfa.uptime.ledger.own_probes import RefusedTimes, counts_own_probes, without_own_probes
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span, Stretch, clip, insert
 from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.spans import Span, Stretch, clip, intersect, length, subtract
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Floats = NDArray[np.float64]

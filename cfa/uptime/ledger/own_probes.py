@@ -10,9 +10,9 @@ from dataclasses import replace
 
 import numpy as np
 
-from cfa.statistics.spans import Span
 from cfa.uptime.ledger.interval_shares import are_inside
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import part_of, service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS

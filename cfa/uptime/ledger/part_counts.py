@@ -11,11 +11,11 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.spans import Span, insert, subtract
 from cfa.uptime.ledger.counting import good_and_bad
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.spans import Span, insert, subtract
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.service_points import SOURCES

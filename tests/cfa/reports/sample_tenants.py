@@ -7,11 +7,11 @@ from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage

@@ -3,13 +3,13 @@
 import numpy as np
 import pytest
 
-from cfa.statistics.spans import Stretch
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CLIENTS, SERVERS, SourceCounts
 from cfa.uptime.ledger.interval_shares import IntervalShares
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import FailedRequests, RecordedOutage
 from cfa.uptime.timeline import Timeline
+from fivenines_core.model.spans import Stretch
 
 PERIOD = (0, 1200)
 

@@ -11,10 +11,10 @@ from cfa.incidents.silence import Mute
 from cfa.services.open_incidents import is_note
 from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase, Snapshot
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ended_stretches import MAX_STRETCHES
 from cfa.uptime.planned import PlannedWork, excluded_windows
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import CutOff
 from tests.cfa.detectors.checks.story import Story, down

@@ -6,11 +6,11 @@ from msgspec.structs import replace
 from cfa.parts.reading import read_part_counts
 from cfa.parts.summary import summary_of
 from cfa.services.reading import read_shares
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.part_book import PartBook, worst_first
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import WatchedTime
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.uptime.uptime_support import ALWAYS, END, START, WATCHED, clients, inventory_of, outage, row, servers

@@ -1,8 +1,8 @@
 """Counts and recorded outages of the service shop, within two hours."""
 
-from cfa.statistics.spans import Stretch
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series

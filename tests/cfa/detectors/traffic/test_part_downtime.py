@@ -6,11 +6,11 @@ import pytest
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.measuring import KnownTimes, Steps
 from cfa.detectors.traffic.meter import Meter
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
 from cfa.uptime.record import FailedRequests
+from fivenines_core.model.spans import Stretch
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import PER_SECOND, TrafficStory, failing
 from tests.cfa.world import START

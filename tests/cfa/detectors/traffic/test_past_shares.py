@@ -7,9 +7,9 @@ import pytest
 
 from cfa.detectors.traffic.past_shares import PastCounts
 from cfa.detectors.traffic.report import WHOLE
-from cfa.statistics.spans import Stretch
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals

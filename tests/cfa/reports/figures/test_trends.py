@@ -14,10 +14,10 @@ from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.rendering import trend_wording
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.totals import sum_rows

@@ -5,11 +5,11 @@ import json
 import pytest
 
 from cfa.services.reading import read_shares
-from cfa.statistics.spans import Stretch
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.observation import Level
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.uptime.uptime_support import END, START, row
